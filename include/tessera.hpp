@@ -262,6 +262,14 @@ class array
         compute_into(elements.data(), elements.size());
         return elements;
     }
+    // Computes the array into a buffer of its shape and dtype, whose strides are in bytes. See
+    // tess_compute_strided().
+    template <class T> void compute(T *out, const int64_t *strides) const
+    {
+        static_assert(dtype_of<T> != TESS_NONE, "this type is not a dtype");
+        const detail::call_guard guard;
+        home_.check((tess_compute_strided)(get(), out, dtype_of<T>, shape(), strides));
+    }
     // Computes an array that has exactly one element and returns that element, converted to T.
     template <class T> T item() const
     {
@@ -566,6 +574,13 @@ class prepared
     template <class Buffer> void bind_output(int index, Buffer &buffer)
     {
         bind_output(index, std::data(buffer), std::size(buffer));
+    }
+    // Does the same for a buffer with strides in bytes. See tess_compute_strided().
+    template <class T> void bind_output(int index, T *out, tess_shape shape, const int64_t *strides)
+    {
+        static_assert(dtype_of<T> != TESS_NONE, "this type is not a dtype");
+        const detail::call_guard guard;
+        home_.check((tess_prepared_bind_output_strided)(get(), index, out, dtype_of<T>, shape, strides));
     }
     // Computes the results into their buffers.
     void run()

@@ -12,7 +12,7 @@ static _Thread_local const cpu_set_t *chosen;
 void
 tsi_affinity_choose(const cpu_set_t *set)
 {
-    chosen = set;
+    chosen = set != NULL && CPU_COUNT(set) > 0 ? set : NULL;
 }
 
 const cpu_set_t *

@@ -17,7 +17,7 @@ tess_status tsi_affinity_make(cpu_set_t *set, const int *processors, int64_t cou
                               struct tsi_error *error);
 
 // Chooses the processors for the threads that the calling thread creates from now on. `set` must
-// stay valid until the choice is ended with NULL.
+// stay valid until the choice is ended with NULL. An empty set chooses nothing.
 void tsi_affinity_choose(const cpu_set_t *set);
 
 // The current choice of the calling thread, or NULL.

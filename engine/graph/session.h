@@ -6,6 +6,7 @@
 #ifndef TSI_GRAPH_SESSION_H
 #define TSI_GRAPH_SESSION_H
 
+#include <sched.h>
 #include <stdbool.h>
 #include <stdint.h>
 
@@ -56,6 +57,7 @@ struct tess_session {
     struct tess_array *(*substitute)(struct tess_array *x, struct tess_session *target);
     uint64_t stashed_bytes; // of the caller's memory that were ever copied for persisted arrays
     struct tess_session_options options;
+    cpu_set_t processors; // of the options; empty if they list none
     int (*watch)(void *user, const tess_progress *progress); // of tess_session_watch()
     void *watch_user;
     void (*pause)(void *user, int is_waiting); // of tess_session_on_wait()

@@ -19,6 +19,7 @@
 #include <string.h>
 #include <unistd.h>
 
+#include "engine/base/affinity.h"
 #include "engine/base/clock.h"
 #include "engine/base/descriptors.h"
 #include "engine/base/machine.h"
@@ -384,6 +385,18 @@ new_context(void)
     return lasting_context != NULL ? zmq_ctx_new() : NULL;
 }
 
+// ZeroMQ starts its threads with the first socket.
+static void
+pass_on_processors(void *context)
+{
+    const cpu_set_t *chosen = tsi_affinity_chosen();
+    for (int i = 0; i < CPU_SETSIZE && chosen != NULL; i++) {
+        if (CPU_ISSET((size_t)i, chosen)) {
+            zmq_ctx_set(context, ZMQ_THREAD_AFFINITY_CPU_ADD, i);
+        }
+    }
+}
+
 struct tsi_net *
 tsi_net_new(const struct tsi_connection *connection, const char *scheduler_secret,
             struct tsi_error *error)
@@ -403,6 +416,7 @@ tsi_net_new(const struct tsi_connection *connection, const char *scheduler_secre
         return NULL;
     }
     zmq_ctx_set(net->context, ZMQ_MAX_SOCKETS, SOCKETS_MAX);
+    pass_on_processors(net->context);
     if (net->scheduler_secret[0] != '\0') { // these threads encrypt what the scheduler relays
         const int processors = tsi_machine_processors();
         zmq_ctx_set(net->context, ZMQ_IO_THREADS,

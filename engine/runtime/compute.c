@@ -302,7 +302,8 @@ start_compute(const char *call, struct tess_array *const *arrays, void *const *o
         return tsi_compute_fail(session, TESS_ENOMEM, call, "out of memory");
     }
     for (int i = 0; i < count && status == TESS_OK; i++) {
-        outputs[i] = (struct tsi_future_output){outs[i], bytes[i], sinks != NULL ? sinks[i] : NULL};
+        outputs[i] =
+            (struct tsi_future_output){outs[i], bytes[i], .sink = sinks != NULL ? sinks[i] : NULL};
         targets[i] = (struct tsi_plan_target){
             .array =
                 outputs[i].sink != NULL ? arrays[i] : tsi_compute_without_last_rechunk(arrays[i]),

@@ -231,6 +231,7 @@ tsi_future_end(struct tess_future *future, tess_status status, const char *text)
         future->report.elapsed_ns = tsi_clock_ns() - future->started_ns;
         if (status != TESS_OK) {
             tsi_error_set(&future->error, status, "%s", text != NULL ? text : "");
+            tsi_outputs_note_spoiled(future, &future->error);
         }
         if (future->event_fd >= 0) {
             // The counter of a fresh descriptor takes a one without blocking; nothing else writes

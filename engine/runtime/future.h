@@ -16,12 +16,13 @@
 #include "engine/plan/plan.h"
 #include "engine/program/exchange.h"
 
-// Where the chunks of one target go: `out` is the whole array in C order, NULL if it is not
-// delivered or goes to a sink.
+// Where the chunks of one target go: `out` is the first element of the whole array, NULL if it is
+// not delivered or goes to a sink.
 struct tsi_future_output {
     void *out;
     size_t bytes;
     struct tess_sink *sink;
+    const int64_t *strides; // in bytes, valid until the future has ended; NULL for C order
 };
 
 // What an output needs that lies over memory that is read (outputs.c): chunks come only when they
@@ -30,6 +31,7 @@ struct tsi_future_care {
     bool comes_whole;
     bool is_aside;
     void *place;
+    const int64_t *place_strides;
 };
 
 struct tess_future {
@@ -51,6 +53,7 @@ struct tess_future {
     int *target_links;
     struct tsi_future_care *cares; // likewise; NULL: none needs any
     uint64_t aside_bytes;          // of outputs that are put aside
+    bool overwrites_input;         // it has started, and an output with `comes_whole` is not aside
     void *backend_data;            // the backend's own, while it runs
     bool detached;                 // it ends when the scheduler has it
     uint64_t token;                // of the job, on a cluster

@@ -60,7 +60,8 @@ find_output(const struct tess_future *future, int op)
             return NULL;
         }
         if (future->outputs[i].out != NULL) {
-            if (found != NULL || (future->cares != NULL && future->cares[i].comes_whole)) {
+            if (found != NULL || future->outputs[i].strides != NULL ||
+                (future->cares != NULL && future->cares[i].comes_whole)) {
                 return NULL;
             }
             found = future->outputs[i].out;
@@ -114,7 +115,7 @@ tsi_future_deliver(struct tess_future *future, int op, int64_t chunk, const void
         }
         if (future->outputs[i].out != NULL) {
             tsi_scatter_chunk(&source->array, chunk, tess_dtype_bytes((tess_dtype)source->dtype),
-                              data, future->outputs[i].out, helper);
+                              data, future->outputs[i].out, future->outputs[i].strides, helper);
         }
     }
     return true;

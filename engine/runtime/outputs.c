@@ -7,7 +7,9 @@
 // One form needs no such memory: x = x·2 + y in this process, where each element of the result lies
 // on the only element of x that it is made of, and nothing else reads x or the result. A chunk then
 // overwrites nothing but what made it. It must come there whole, for a task that failed half-way is
-// run again. Among processes a chunk may even be made again that was brought already.
+// run again. Among processes a chunk may even be made again that was brought already. A job that
+// may fail would leave such memory updated in part, so its result is still put aside if there is
+// room.
 
 #include "engine/runtime/outputs.h"
 
@@ -17,40 +19,65 @@
 #include <string.h>
 
 #include "engine/base/memory.h"
+#include "engine/base/number.h"
 #include "engine/base/site.h"
 #include "engine/runtime/scatter.h"
+#include "engine/runtime/span.h"
 
-// Bytes from `low` to below `high`.
+// The part of the memory that results may take aside although they could be written in place.
+enum { OPTIONAL_PART = 2 };
+
 struct span {
-    uintptr_t low;
-    uintptr_t high;
-    int index; // of the target
+    struct tsi_span bytes;
+    uintptr_t reach; // the highest end of this span and of all before it
+    int index;       // of the target
 };
 
-static struct span
-span_of_output(const struct tess_future *future, int index)
+static const struct tsi_chunk_op *
+op_of(const struct tess_future *future, int index)
 {
-    const struct tsi_chunk_op *op = &future->plan.program->ops[future->plan.target_ops[index]];
-    const uintptr_t low = (uintptr_t)future->outputs[index].out;
-    const uintptr_t bytes =
-        (uintptr_t)tsi_grid_element_count(&op->array) * tess_dtype_bytes((tess_dtype)op->dtype);
-    return (struct span){low, low + bytes, index};
+    return &future->plan.program->ops[future->plan.target_ops[index]];
 }
 
-static struct span
+// Returns the strides of an output, which may be written to `dense`.
+static const int64_t *
+strides_of(const struct tess_future *future, int index, int64_t dense[TESS_NDIM_MAX])
+{
+    const struct tsi_chunk_op *op = op_of(future, index);
+    if (future->outputs[index].strides != NULL) {
+        return future->outputs[index].strides;
+    }
+    tsi_scatter_strides(&op->array, tess_dtype_bytes((tess_dtype)op->dtype), dense);
+    return dense;
+}
+
+static uint64_t
+count_bytes(const struct tess_future *future, int index)
+{
+    const struct tsi_chunk_op *op = op_of(future, index);
+    return (uint64_t)tsi_grid_element_count(&op->array) * tess_dtype_bytes((tess_dtype)op->dtype);
+}
+
+static struct tsi_span
+span_of_output(const struct tess_future *future, int index)
+{
+    const struct tsi_future_output *output = &future->outputs[index];
+    if (output->strides == NULL) {
+        const uint64_t bytes = count_bytes(future, index);
+        return (struct tsi_span){(uintptr_t)output->out, (uintptr_t)output->out + bytes, bytes, 0};
+    }
+    const struct tsi_chunk_op *op = op_of(future, index);
+    const tess_shape shape = tsi_grid_shape(&op->array);
+    return tsi_span_of(output->out, &shape, output->strides,
+                       tess_dtype_bytes((tess_dtype)op->dtype));
+}
+
+static struct tsi_span
 span_of_memory(const struct tess_array *array)
 {
-    uintptr_t low = (uintptr_t)array->memory.data;
-    uintptr_t high = low + tess_dtype_bytes(array->dtype);
-    if (tsi_node_count(array) == 0) {
-        return (struct span){0, 0, 0};
-    }
-    for (int a = 0; a < array->grid.ndim; a++) {
-        const int64_t reach = (array->grid.axis[a].size - 1) * array->memory.stride[a];
-        low += reach < 0 ? (uintptr_t)reach : 0;
-        high += reach > 0 ? (uintptr_t)reach : 0;
-    }
-    return (struct span){low, high, 0};
+    const tess_shape shape = tsi_grid_shape(&array->grid);
+    return tsi_span_of(array->memory.data, &shape, array->memory.stride,
+                       tess_dtype_bytes(array->dtype));
 }
 
 static int
@@ -58,35 +85,50 @@ compare_spans(const void *a, const void *b)
 {
     const struct span *x = a;
     const struct span *y = b;
-    return x->low != y->low ? (x->low > y->low) - (x->low < y->low) : x->index - y->index;
+    const int order = (x->bytes.low > y->bytes.low) - (x->bytes.low < y->bytes.low);
+    return order != 0 ? order : x->index - y->index;
 }
 
 static const char *
 place_of(const struct tess_future *future, int index, char text[TSI_PLACE_TEXT_MAX])
 {
-    tsi_chunk_op_place(&future->plan.program->ops[future->plan.target_ops[index]], text,
-                       TSI_PLACE_TEXT_MAX);
+    tsi_chunk_op_place(op_of(future, index), text, TSI_PLACE_TEXT_MAX);
     return text;
 }
 
-// Refuses outputs of which one would write over another. The same array may go to one place twice.
+// The same array may go to one place twice.
+static bool
+are_same(const struct tess_future *future, int one, int other)
+{
+    int64_t dense[2][TESS_NDIM_MAX];
+    return op_of(future, one) == op_of(future, other) &&
+           future->outputs[one].out == future->outputs[other].out &&
+           memcmp(strides_of(future, one, dense[0]), strides_of(future, other, dense[1]),
+                  (size_t)op_of(future, one)->array.ndim * sizeof(int64_t)) == 0;
+}
+
+static tess_status
+fail_overlap(const struct tess_future *future, int one, int other, struct tsi_error *error)
+{
+    char first[TSI_PLACE_TEXT_MAX];
+    char second[TSI_PLACE_TEXT_MAX];
+    const int low = one < other ? one : other;
+    const int high = one < other ? other : one;
+    return tsi_error_set(error, TESS_EINVAL, "buffer %d of %s and buffer %d of %s overlap", low,
+                         place_of(future, low, first), high, place_of(future, high, second));
+}
+
+// Refuses outputs of which one would write over another.
 static tess_status
 check_apart(const struct tess_future *future, const struct span *spans, int count,
             struct tsi_error *error)
 {
-    for (int i = 1; i < count; i++) {
-        const int one = spans[i - 1].index;
-        const int other = spans[i].index;
-        const bool is_same = spans[i - 1].low == spans[i].low &&
-                             future->plan.target_ops[one] == future->plan.target_ops[other];
-        if (spans[i].low < spans[i - 1].high && !is_same) {
-            char first[TSI_PLACE_TEXT_MAX];
-            char second[TSI_PLACE_TEXT_MAX];
-            const int low = one < other ? one : other;
-            const int high = one < other ? other : one;
-            return tsi_error_set(error, TESS_EINVAL, "buffer %d of %s and buffer %d of %s overlap",
-                                 low, place_of(future, low, first), high,
-                                 place_of(future, high, second));
+    for (int i = 0; i < count; i++) {
+        for (int k = i + 1; k < count && spans[k].bytes.low < spans[i].bytes.high; k++) {
+            if (tsi_span_may_overlap(&spans[i].bytes, &spans[k].bytes) &&
+                !are_same(future, spans[i].index, spans[k].index)) {
+                return fail_overlap(future, spans[i].index, spans[k].index, error);
+            }
         }
     }
     return TESS_OK;
@@ -106,18 +148,19 @@ is_same_element(const struct tsi_chunk_op *op, const struct tsi_input *input)
     return input->map.ndim == op->array.ndim;
 }
 
-// Whether the elements of `array`, in the caller's memory, lie one by one where `out` has those of
-// an array in C order of the same shape.
+// Whether the elements of `array`, in the caller's memory, lie one by one where those of an output
+// go.
 static bool
-lies_on(const struct tess_array *array, const struct tsi_chunk_op *op, const void *out)
+lies_on(const struct tess_array *array, const struct tess_future *future, int index)
 {
-    int64_t strides[TESS_NDIM_MAX];
+    int64_t dense[TESS_NDIM_MAX];
+    const struct tsi_chunk_op *op = op_of(future, index);
     const size_t bytes = tess_dtype_bytes(array->dtype);
-    if (array->memory.data != out || bytes != tess_dtype_bytes((tess_dtype)op->dtype) ||
-        array->grid.ndim != op->array.ndim) {
+    if (array->memory.data != future->outputs[index].out ||
+        bytes != tess_dtype_bytes((tess_dtype)op->dtype) || array->grid.ndim != op->array.ndim) {
         return false;
     }
-    tsi_scatter_strides(&op->array, bytes, strides);
+    const int64_t *strides = strides_of(future, index, dense);
     for (int a = 0; a < array->grid.ndim; a++) {
         const int64_t size = array->grid.axis[a].size;
         if (size != op->array.axis[a].size || (size > 1 && array->memory.stride[a] != strides[a])) {
@@ -136,8 +179,7 @@ may_overwrite(const struct tess_future *future, int index, int foreign)
     const int target = future->plan.target_ops[index];
     const struct tsi_chunk_op *op = &program->ops[target];
     if (!future->session->backend->is_local || op->work != TSI_WORK_TILE ||
-        !lies_on(future->plan.foreign[program->ops[foreign].foreign.array], op,
-                 future->outputs[index].out)) {
+        !lies_on(future->plan.foreign[program->ops[foreign].foreign.array], future, index)) {
         return false;
     }
     for (int i = 0; i < program->op_count; i++) {
@@ -160,7 +202,7 @@ find_span(const struct span *spans, int count, uintptr_t address)
     int high = count;
     while (low < high) {
         const int middle = low + (high - low) / 2;
-        if (spans[middle].high <= address) {
+        if (spans[middle].reach <= address) {
             low = middle + 1;
         } else {
             high = middle;
@@ -179,10 +221,13 @@ find_sources(struct tess_future *future, const struct span *spans, int count,
         if (program->ops[h].work != TSI_WORK_FOREIGN) {
             continue;
         }
-        const struct span memory =
+        const struct tsi_span memory =
             span_of_memory(future->plan.foreign[program->ops[h].foreign.array]);
         int i = find_span(spans, count, memory.low);
-        for (; i < count && spans[i].low < memory.high; i++) {
+        for (; i < count && spans[i].bytes.low < memory.high; i++) {
+            if (!tsi_span_may_overlap(&spans[i].bytes, &memory)) {
+                continue;
+            }
             if (future->cares == NULL) {
                 future->cares = tsi_calloc((size_t)future->target_count, sizeof *future->cares);
             }
@@ -200,41 +245,69 @@ find_sources(struct tess_future *future, const struct span *spans, int count,
     return TESS_OK;
 }
 
-// Gives an output memory of its own, which counts as memory of the session.
+// Gives an output memory of its own, which counts as memory of the session. Fails with
+// TESS_EMEMLIMIT if all such memory would exceed `limit`, and with TESS_ENOMEM.
 static tess_status
-put_aside(struct tess_future *future, int index, uint64_t limit, struct tsi_error *error)
+put_aside(struct tess_future *future, int index, uint64_t limit)
 {
-    char place[TSI_PLACE_TEXT_MAX];
     struct tsi_future_output *output = &future->outputs[index];
-    const struct span span = span_of_output(future, index);
-    const uint64_t bytes = span.high - span.low;
+    const uint64_t bytes = count_bytes(future, index);
     const bool fits = bytes <= limit && future->aside_bytes <= limit - bytes;
     void *aside = fits ? tsi_alloc(bytes) : NULL;
     if (aside == NULL) {
-        return tsi_error_set(error, fits ? TESS_ENOMEM : TESS_EMEMLIMIT,
-                             "%s overwrites memory that it reads, which takes another "
-                             "%" PRIu64 " bytes: %s",
-                             place_of(future, index, place), bytes,
-                             fits ? "out of memory" : "more than the memory limit");
+        return fits ? TESS_ENOMEM : TESS_EMEMLIMIT;
     }
-    future->cares[index].place = output->out;
+    future->cares[index] = (struct tsi_future_care){
+        .is_aside = true, .place = output->out, .place_strides = output->strides};
     output->out = aside;
+    output->strides = NULL;
     future->aside_bytes += bytes;
     return TESS_OK;
+}
+
+// Whether the job may end when only some chunks of its results have arrived, for another reason
+// than a lack of memory.
+static bool
+may_fail_midway(const struct tess_future *future)
+{
+    const struct tsi_program *program = future->plan.program;
+    if (future->target_count == 1 && op_of(future, 0)->task_count == 1) {
+        return false;
+    }
+    bool may = !future->is_awaited || future->session->watch != NULL;
+    for (int i = 0; i < program->op_count && !may; i++) {
+        const struct tsi_chunk_op *op = &program->ops[i];
+        const bool is_builtin = op->work == TSI_WORK_CALL && op->call.builtin != TSI_BUILTIN_NONE;
+        may = op->work != TSI_WORK_FOREIGN && op->work != TSI_WORK_TILE && !is_builtin;
+    }
+    return may;
 }
 
 static tess_status
 put_all_aside(struct tess_future *future, struct tsi_error *error)
 {
+    char place[TSI_PLACE_TEXT_MAX];
     struct tsi_backend *backend = future->session->backend;
     const uint64_t limit = backend->is_local ? backend->crew(backend).memory_bytes : UINT64_MAX;
-    tess_status status = TESS_OK;
-    for (int i = 0; i < future->target_count && status == TESS_OK && future->cares != NULL; i++) {
-        if (future->cares[i].is_aside) {
-            status = put_aside(future, i, limit, error);
+    for (int i = 0; i < future->target_count; i++) {
+        const tess_status status =
+            future->cares[i].is_aside ? put_aside(future, i, limit) : TESS_OK;
+        if (status != TESS_OK) {
+            return tsi_error_set(
+                error, status,
+                "%s overwrites memory that it reads, which takes another %" PRIu64 " bytes: %s",
+                place_of(future, i, place), count_bytes(future, i),
+                status == TESS_ENOMEM ? "out of memory" : "more than the memory limit");
         }
     }
-    return status;
+    const bool may_fail = may_fail_midway(future);
+    for (int i = 0; i < future->target_count; i++) {
+        if (future->cares[i].comes_whole &&
+            !(may_fail && put_aside(future, i, limit / OPTIONAL_PART) == TESS_OK)) {
+            future->overwrites_input = true;
+        }
+    }
+    return TESS_OK;
 }
 
 // The outputs with elements, in the order of their addresses.
@@ -243,12 +316,15 @@ sort_spans(const struct tess_future *future, struct span *spans)
 {
     int count = 0;
     for (int i = 0; i < future->target_count; i++) {
-        spans[count] = span_of_output(future, i);
+        spans[count] = (struct span){span_of_output(future, i), .index = i};
         const bool is_there = future->outputs[i].out != NULL;
-        count += is_there && spans[count].low < spans[count].high ? 1 : 0;
+        count += is_there && spans[count].bytes.low < spans[count].bytes.high ? 1 : 0;
     }
     if (count > 1) {
         qsort(spans, (size_t)count, sizeof *spans, compare_spans);
+    }
+    for (int i = 0; i < count; i++) {
+        spans[i].reach = tsi_number_larger_u64(spans[i].bytes.high, i > 0 ? spans[i - 1].reach : 0);
     }
     return count;
 }
@@ -269,7 +345,7 @@ settle(struct tess_future *future, struct tsi_error *error)
     if (status == TESS_OK) {
         status = find_sources(future, spans, count, error);
     }
-    if (status == TESS_OK) {
+    if (status == TESS_OK && future->cares != NULL) {
         status = put_all_aside(future, error);
     }
     if (spans != few) {
@@ -306,9 +382,28 @@ void
 tsi_outputs_finish(struct tess_future *future)
 {
     for (int i = 0; i < future->target_count && future->cares != NULL; i++) {
-        if (future->cares[i].place != NULL) {
-            const struct span aside = span_of_output(future, i);
-            memcpy(future->cares[i].place, future->outputs[i].out, aside.high - aside.low);
+        const struct tsi_future_care *care = &future->cares[i];
+        if (care->place != NULL) {
+            const struct tsi_chunk_op *op = op_of(future, i);
+            struct tsi_grid whole = op->array;
+            for (int a = 0; a < whole.ndim; a++) {
+                whole.axis[a] = tsi_axis_regular(whole.axis[a].size, TESS_WHOLE_AXIS);
+            }
+            tsi_scatter_chunk(&whole, 0, tess_dtype_bytes((tess_dtype)op->dtype),
+                              future->outputs[i].out, care->place, care->place_strides, NULL);
+        }
+    }
+}
+
+void
+tsi_outputs_note_spoiled(const struct tess_future *future, struct tsi_error *error)
+{
+    for (int i = 0; i < future->target_count && future->overwrites_input; i++) {
+        if (future->cares[i].comes_whole) {
+            const struct tsi_error cause = *error;
+            tsi_error_set(error, cause.status,
+                          "%.800s; buffer %d is spoiled, because it was being updated in place",
+                          cause.text, i);
         }
     }
 }

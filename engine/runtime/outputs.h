@@ -16,6 +16,9 @@ void tsi_outputs_guard(struct tsi_backend *backend);
 // Brings what was put aside where it belongs, once all of it is there.
 void tsi_outputs_finish(struct tess_future *future);
 
+// Adds to the error of a failed future which buffer it may have updated in part, if any.
+void tsi_outputs_note_spoiled(const struct tess_future *future, struct tsi_error *error);
+
 // Frees what was put aside.
 void tsi_outputs_free(struct tess_future *future);
 

@@ -8,6 +8,7 @@
 #include "engine/base/log.h"
 #include "engine/base/saturate.h"
 #include "engine/graph/dtypes/half.h"
+#include "engine/graph/lifetime/lent.h"
 #include "engine/graph/lifetime/owner.h"
 #include "engine/graph/loops/cut_functions.h"
 #include "engine/graph/loops/history.h"
@@ -282,9 +283,7 @@ check_placeholders(const struct tsi_planning *planning, const struct tsi_plan_ta
         tsi_planning_runs(planning) && planning->purpose != TSI_PURPOSE_PREPARED;
     for (int i = 0; i < count && is_unbound; i++) {
         if (targets[i].array->needs_binding) {
-            return tsi_error_set(planning->error, TESS_EINVAL,
-                                 "the array depends on a placeholder, which has values only during "
-                                 "tess_prepared_run()");
+            return tsi_error_set(planning->error, TESS_EINVAL, "%s", TSI_LENT_UNBOUND_TEXT);
         }
     }
     return TESS_OK;

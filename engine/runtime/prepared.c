@@ -9,13 +9,16 @@
 #include <stdio.h>
 #include <string.h>
 
+#include "engine/base/map.h"
 #include "engine/base/memory.h"
 #include "engine/base/number.h"
 #include "engine/base/text.h"
+#include "engine/graph/lifetime/lent.h"
 #include "engine/graph/lifetime/owner.h"
 #include "engine/graph/walk.h"
 #include "engine/runtime/compute.h"
 #include "engine/runtime/prepared.h"
+#include "engine/runtime/strided.h"
 
 struct input {
     struct tess_array *node; // the MEMORY of a placeholder
@@ -33,6 +36,7 @@ struct leaf {
 
 struct result {
     struct tess_array *array;
+    int64_t strides[TESS_NDIM_MAX]; // of its output, if that has any
     bool is_bound;
 };
 
@@ -40,6 +44,7 @@ struct tess_prepared {
     struct tess_session *session;
     struct tess_prepared *next; // in the session's list
     TSI_VEC(struct input) inputs;
+    struct tsi_map input_numbers; // by the ids of their nodes
     int count;
     struct result *results;
     struct tsi_future_output *outputs;
@@ -58,6 +63,7 @@ free_memory(struct tess_prepared *prepared)
     tsi_plan_fini(&prepared->plan);
     tsi_vec_fini(&prepared->leaves);
     tsi_vec_fini(&prepared->inputs);
+    tsi_map_fini(&prepared->input_numbers);
     tsi_free(prepared->targets);
     tsi_free(prepared->outputs);
     tsi_free(prepared->results);
@@ -113,7 +119,11 @@ note_placeholder(void *context, const struct tess_array *node)
     struct search *search = context;
     if (node->needs_binding && node->kind == TSI_NODE_MEMORY) {
         const struct input input = {.node = (struct tess_array *)(uintptr_t)node};
-        search->has_memory = search->has_memory && tsi_vec_push(&search->prepared->inputs, input);
+        struct tess_prepared *prepared = search->prepared;
+        search->has_memory =
+            search->has_memory &&
+            tsi_map_put(&prepared->input_numbers, node->id, prepared->inputs.count) &&
+            tsi_vec_push(&prepared->inputs, input);
     }
     return node->needs_binding;
 }
@@ -237,18 +247,6 @@ check_buffer(struct tess_session *session, const char *call, const struct need *
     return tsi_compute_fail(session, status, call, text);
 }
 
-static struct input *
-find_input(const struct tess_prepared *prepared, const struct tess_array *placeholder)
-{
-    for (size_t i = 0; i < prepared->inputs.count && placeholder->needs_binding; i++) {
-        struct input *input = &prepared->inputs.items[i];
-        if (input->node->memory.lease->placeholder_serial == placeholder->serial) {
-            return input;
-        }
-    }
-    return NULL;
-}
-
 // The bytes from the first element to the end of the one with the highest address.
 static size_t
 count_input_bytes(const struct tess_array *node)
@@ -273,19 +271,23 @@ tess_prepared_bind_input_typed(tess_prepared *prepared, tess_array *placeholder,
         return tsi_compute_fail(prepared->session, placeholder->status, "bind_input",
                                 placeholder->error);
     }
-    struct input *input = placeholder != NULL ? find_input(prepared, placeholder) : NULL;
-    if (input == NULL) {
+    const bool is_own = placeholder != NULL && placeholder->session == prepared->session;
+    const struct tess_array *memory = is_own ? tsi_lent_placeholder_memory(placeholder) : NULL;
+    if (memory == NULL) {
         return tsi_compute_fail(prepared->session, TESS_EINVAL, "bind_input",
-                                "the array is not a placeholder that the results depend on");
+                                "the array is not a placeholder of this session");
     }
     const struct need need = {"placeholder", tsi_grid_shape(&placeholder->grid), placeholder->dtype,
-                              count_input_bytes(input->node),
+                              count_input_bytes(memory),
                               !tsi_dtype_is_valid((int)dtype) ||
                                   TESS_BUFFER_FITS(dtype, placeholder->dtype)};
     status = check_buffer(prepared->session, "bind_input", &need,
                           &(struct buffer){data, bytes, dtype, shape});
-    input->data = data;
-    input->is_bound = status == TESS_OK;
+    const uint64_t *number = tsi_map_get(&prepared->input_numbers, memory->id);
+    if (number != NULL) {
+        prepared->inputs.items[*number].data = data;
+        prepared->inputs.items[*number].is_bound = status == TESS_OK;
+    }
     return status;
 }
 
@@ -295,19 +297,26 @@ tess_status(tess_prepared_bind_input)(tess_prepared *prepared, tess_array *place
     return tess_prepared_bind_input_typed(prepared, placeholder, data, bytes, TESS_NONE, NULL);
 }
 
-tess_status
-tess_prepared_bind_output_typed(tess_prepared *prepared, int index, void *out, size_t bytes,
-                                tess_dtype dtype, const tess_shape *shape)
+static tess_status
+check_index(const struct tess_prepared *prepared, int index)
 {
-    tess_status status = check_prepared("bind_output", prepared);
-    if (status != TESS_OK) {
-        return status;
-    }
-    if (index < 0 || index >= prepared->count) {
+    const tess_status status = check_prepared("bind_output", prepared);
+    if (status == TESS_OK && (index < 0 || index >= prepared->count)) {
         char text[96];
         snprintf(text, sizeof text, "there is no result %d; they are numbered from 0 to %d", index,
                  prepared->count - 1);
         return tsi_compute_fail(prepared->session, TESS_EINVAL, "bind_output", text);
+    }
+    return status;
+}
+
+tess_status
+tess_prepared_bind_output_typed(tess_prepared *prepared, int index, void *out, size_t bytes,
+                                tess_dtype dtype, const tess_shape *shape)
+{
+    tess_status status = check_index(prepared, index);
+    if (status != TESS_OK) {
+        return status;
     }
     const struct tess_array *x = prepared->results[index].array;
     struct need need = {"result", tsi_grid_shape(&x->grid), x->dtype, tess_array_bytes(x),
@@ -326,6 +335,22 @@ tess_prepared_bind_output_typed(tess_prepared *prepared, int index, void *out, s
 tess_status(tess_prepared_bind_output)(tess_prepared *prepared, int index, void *out, size_t bytes)
 {
     return tess_prepared_bind_output_typed(prepared, index, out, bytes, TESS_NONE, NULL);
+}
+
+tess_status(tess_prepared_bind_output_strided)(tess_prepared *prepared, int index, void *out,
+                                               tess_dtype dtype, tess_shape shape,
+                                               const int64_t *strides)
+{
+    tess_status status = check_index(prepared, index);
+    if (status != TESS_OK) {
+        return status;
+    }
+    struct result *result = &prepared->results[index];
+    const struct tsi_strided buffer = {out, dtype, &shape, strides};
+    status = tsi_strided_output("bind_output", result->array, buffer, result->strides,
+                                &prepared->outputs[index]);
+    result->is_bound = status == TESS_OK;
+    return status;
 }
 
 // The memory of a complex placeholder has a further axis for the two parts.

@@ -6,6 +6,7 @@
 #include "engine/runtime/scatter.h"
 
 #include <stdbool.h>
+#include <string.h>
 
 #include "engine/base/team.h"
 #include "engine/base/threshold.h"
@@ -215,7 +216,7 @@ offset_of(int ndim, const int64_t *start, const int64_t *strides)
 
 void
 tsi_scatter_chunk(const struct tsi_grid *grid, int64_t chunk, size_t item_bytes, const void *data,
-                  void *out, struct tsi_helper *helper)
+                  void *out, const int64_t *strides, struct tsi_helper *helper)
 {
     struct box box = {.ndim = grid->ndim, .item_bytes = item_bytes, .in = data};
     int64_t start[TESS_NDIM_MAX];
@@ -224,7 +225,11 @@ tsi_scatter_chunk(const struct tsi_grid *grid, int64_t chunk, size_t item_bytes,
         return;
     }
     c_strides(box.ndim, box.size, item_bytes, box.in_stride);
-    c_strides(box.ndim, shape.size, item_bytes, box.out_stride);
+    if (strides != NULL) {
+        memcpy(box.out_stride, strides, (size_t)box.ndim * sizeof *strides);
+    } else {
+        c_strides(box.ndim, shape.size, item_bytes, box.out_stride);
+    }
     box.out = (unsigned char *)out + offset_of(box.ndim, start, box.out_stride);
     box.streams = tsi_grid_element_count(grid) >= STREAM_RESULT_BYTES_MIN / (int64_t)item_bytes;
     if (box.out != box.in) {

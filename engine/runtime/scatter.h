@@ -12,10 +12,12 @@
 #include "engine/base/grid.h"
 #include "engine/base/helper.h"
 
-// Copies chunk `chunk`, in C order at `data`, to its place in the array in C order at `out`.
-// Nothing is copied if `data` is that place. A helper copies half of what is large; NULL: alone.
+// Copies chunk `chunk`, in C order at `data`, to its place in the array at `out`. That has the
+// given strides in bytes, or is in C order if they are NULL. Nothing is copied if `data` is that
+// place. A helper copies half of what is large; NULL: alone.
 void tsi_scatter_chunk(const struct tsi_grid *grid, int64_t chunk, size_t item_bytes,
-                       const void *data, void *out, struct tsi_helper *helper);
+                       const void *data, void *out, const int64_t *strides,
+                       struct tsi_helper *helper);
 
 // Copies chunk `chunk` of the array at `in`, whose axes have the given strides in bytes, to `out`
 // in C order; with a helper, if there is one.

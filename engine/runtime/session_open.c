@@ -55,16 +55,15 @@ read_kept(struct tess_array *x, void *out, size_t bytes)
 
 // `where` is NULL for the embedded runtime. Returns NULL after a failure.
 static struct tsi_backend *
-start_backend(const char *where, const struct tess_session_options *options,
-              struct tsi_error *error)
+start_backend(const char *where, struct tess_session *session, struct tsi_error *error)
 {
-    cpu_set_t set;
-    const bool has_set = options->processor_count != 0;
-    if (has_set &&
-        tsi_affinity_make(&set, options->processors, options->processor_count, error) != TESS_OK) {
+    const struct tess_session_options *options = &session->options;
+    if (options->processor_count != 0 &&
+        tsi_affinity_make(&session->processors, options->processors, options->processor_count,
+                          error) != TESS_OK) {
         return NULL;
     }
-    tsi_affinity_choose(has_set ? &set : NULL);
+    tsi_affinity_choose(&session->processors);
     struct tsi_backend *backend =
         where == NULL ? tsi_local_open(options, error) : tsi_remote_open(where, options, error);
     tsi_affinity_choose(NULL);
@@ -81,7 +80,7 @@ open_backend(struct tess_session *session, const char *where)
     const bool is_embedded = !is_set(where) || strcmp(where, "embedded") == 0;
     if (tsi_kernel_check_processor(&error) == TESS_OK &&
         tsi_variables_apply(&session->options, is_embedded, &error) == TESS_OK) {
-        session->backend = start_backend(is_embedded ? NULL : where, &session->options, &error);
+        session->backend = start_backend(is_embedded ? NULL : where, session, &error);
     }
     if (session->backend != NULL && !tsi_forked_watch(session)) {
         session->backend->close(session->backend);

@@ -11,6 +11,7 @@
 
 #include "tessera/arguments.h"
 #include "tessera/dtype.h"
+#include "tessera/geometry.h"
 
 TESS_BEGIN
 
@@ -18,6 +19,12 @@ TESS_BEGIN
 // cannot, prints a warning to standard error, once per process. The tess_from_memory() macro calls
 // this function.
 TESS_API tess_dtype tess_buffer_check(tess_dtype buffer, tess_dtype dtype);
+
+// Implements the Fortran module. Returns the first element of the array that a CFI_cdesc_t
+// describes, and sets its `strides` in bytes. `shape` is the shape of that array. Returns NULL if
+// the descriptor has another layout than those of gfortran and flang.
+TESS_API void *tess_buffer_of_descriptor(const void *descriptor, tess_shape shape,
+                                         int64_t *strides);
 
 TESS_END
 

@@ -11,7 +11,8 @@
 // - TESS_ECANCELLED if the computation was cancelled.
 //
 // tess_session_error() returns the message. After a failure, the arrays are unchanged and may be
-// computed again.
+// computed again. An output buffer may have been written in part, unless the computation also reads
+// it; see tess_compute().
 
 #ifndef TESSERA_COMPUTE_H
 #define TESSERA_COMPUTE_H
@@ -34,14 +35,27 @@ TESS_BEGIN
 //
 // `out` may overlap memory that `x` reads, as in NumPy's `a[:] = a[::-1]`. The result is computed
 // from the original elements. This needs temporary memory of the same size, which counts towards
-// the limit of an embedded session, unless the update is element-wise and in place, as in
-// `a = 2 * a`.
+// the limit of an embedded session. After a failure, the memory is then unchanged.
+//
+// An element-wise update such as `a = 2 * a` needs no temporary memory. It still takes it if the
+// computation could fail or be cancelled midway, and if half of the limit suffices. If an update
+// without it fails, the message says that the buffer is spoiled.
 TESS_NODISCARD TESS_API tess_status tess_compute(tess_array *x, void *out, size_t out_bytes);
 
 // Implements the tess_compute() macro. `dtype` is the element type of `out`, or TESS_NONE if it is
 // unknown.
 TESS_NODISCARD TESS_API tess_status tess_compute_typed(tess_array *x, void *out, size_t out_bytes,
                                                        tess_dtype dtype);
+
+// Computes `x` into a buffer with strides, such as the interior of a field with ghost cells or one
+// member of an array of structs. `out`, `dtype`, `shape` and `strides` describe the buffer as in
+// tess_from_memory(). The bytes between its elements are not touched. It may overlap memory that
+// `x` reads, as in tess_compute().
+//
+// Fails with TESS_ESHAPE or TESS_EDTYPE if the buffer does not match `x`, and with TESS_EINVAL if a
+// stride does not step over all axes with smaller strides.
+TESS_NODISCARD TESS_API tess_status tess_compute_strided(tess_array *x, void *out, tess_dtype dtype,
+                                                         tess_shape shape, const int64_t *strides);
 
 // Computes `count` arrays of one session together, and writes array i to `outs[i]`, whose size is
 // `bytes[i]`. Shared intermediate results are computed once, except for those that are faster to
@@ -280,6 +294,7 @@ TESS_END
 #define TESS_COMPUTE_PLAIN(...) (tess_compute)(__VA_ARGS__)
 #define TESS_COMPUTE_TYPED(x, out, out_bytes)                                                      \
     (tess_compute_typed)(x, out, out_bytes, TESS_BUFFER_DTYPE(out))
+#define tess_compute_strided(...) TESS_SITED_STATUS((tess_compute_strided)(__VA_ARGS__))
 #define tess_compute_many(...) TESS_SITED_STATUS((tess_compute_many)(__VA_ARGS__))
 #define tess_submit(...) TESS_SITED(tess_future, (tess_submit)(__VA_ARGS__))
 #define tess_persist(...) TESS_SITED_STATUS((tess_persist)(__VA_ARGS__))

@@ -44,9 +44,10 @@ TESS_NODISCARD TESS_API tess_status tess_prepare(tess_array *const *results, int
 
 // Makes later runs read `placeholder` from `data`, which is the address of its first element.
 // `bytes` is the size of the buffer from there on. The buffer must be valid during those runs, and
-// you may change its contents between them. After a failure, the placeholder has no buffer.
+// you may change its contents between them. After a failure, the placeholder has no buffer. If no
+// result depends on the placeholder, the buffer is only checked.
 //
-// Fails with TESS_EINVAL if `placeholder` is not a placeholder that the results depend on, or if it
+// Fails with TESS_EINVAL if `placeholder` is not a placeholder of the session, or if it
 // has elements and `data` is NULL, with TESS_EBUFFER if the buffer is too small, and with
 // TESS_EDTYPE if the compiler can tell that it has another element type.
 TESS_NODISCARD TESS_API tess_status tess_prepared_bind_input(tess_prepared *prepared,
@@ -59,7 +60,15 @@ TESS_NODISCARD TESS_API tess_status tess_prepared_bind_input(tess_prepared *prep
 TESS_NODISCARD TESS_API tess_status tess_prepared_bind_output(tess_prepared *prepared, int index,
                                                               void *out, size_t bytes);
 
-// These implement the macros of the two functions above, and the bindings of other languages.
+// Does the same for a buffer with strides, which is described and checked as in
+// tess_compute_strided().
+TESS_NODISCARD TESS_API tess_status tess_prepared_bind_output_strided(tess_prepared *prepared,
+                                                                      int index, void *out,
+                                                                      tess_dtype dtype,
+                                                                      tess_shape shape,
+                                                                      const int64_t *strides);
+
+// These implement the macros that bind contiguous buffers, and the bindings of other languages.
 // `dtype` is the element type of the buffer, or TESS_NONE if it is unknown. `shape` is NULL, or the
 // shape of a buffer in Fortran's order. They then fail with TESS_ESHAPE unless the placeholder has
 // that shape, or the result is the transpose of an array of that shape.
@@ -94,6 +103,8 @@ TESS_END
 #define tess_prepared_bind_output(prepared, index, out, bytes)                                     \
     TESS_SITED_STATUS((tess_prepared_bind_output_typed)(prepared, index, out, bytes,               \
                                                         TESS_BUFFER_DTYPE(out), NULL))
+#define tess_prepared_bind_output_strided(...)                                                     \
+    TESS_SITED_STATUS((tess_prepared_bind_output_strided)(__VA_ARGS__))
 #define tess_prepared_run(...) TESS_SITED_STATUS((tess_prepared_run)(__VA_ARGS__))
 
 #endif

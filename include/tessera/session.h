@@ -130,8 +130,8 @@ typedef struct tess_session_options {
     // fails with TESS_EINVAL if one does not exist or is outside the process's cpuset. The list
     // need not outlive the call.
     //
-    // The calling thread keeps its own affinity. Small computations run there, as does the work of
-    // opening and removing files.
+    // The list covers the threads that compute, communicate, and open or replace many files. The
+    // calling thread keeps its own affinity, and small computations run there.
     const int *processors;
     int64_t processor_count;
 } tess_session_options;

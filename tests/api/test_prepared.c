@@ -2,6 +2,8 @@
 //
 // Prepared computes: their results, their bindings, and what happens around them in a session.
 
+#include <unistd.h>
+
 #include "tests/support/api.h"
 
 #include <fenv.h>
@@ -145,8 +147,6 @@ Test(api_prepared, a_wrong_binding_is_refused_and_leaves_no_buffer)
     expect_error(s, tess_prepared_run(p), TESS_EINVAL,
                  "placeholder of shape (3,) and dtype float64 made at");
     expect_error(s, tess_prepared_bind_input(p, y, in, sizeof in), TESS_EINVAL,
-                 "not a placeholder");
-    expect_error(s, tess_prepared_bind_input(p, vector(s, TESS_F64, 3), in, sizeof in), TESS_EINVAL,
                  "not a placeholder");
     expect_error(s, tess_prepared_bind_input(p, x, NULL, sizeof in), TESS_EINVAL, "NULL");
     bind(p, x, in);
@@ -305,5 +305,42 @@ Test(api_prepared, buffers_can_be_bound_without_their_types)
     run(s, prepared);
     cr_assert(out[0] == -1 && out[1] == 2 && out[2] == -3);
     tess_prepared_free(prepared);
+    tess_session_close(s);
+}
+
+Test(api_prepared, a_placeholder_that_no_result_needs_may_be_bound)
+{
+    double in[3] = {1, 2, 3};
+    double out[3];
+    tess_session *s = open_embedded(1);
+    tess_session *other = open_embedded(1);
+    tess_array *x = vector(s, TESS_F64, 3);
+    tess_array *unused = vector(s, TESS_F64, 3);
+    tess_prepared *p = prepare(tess_negative(x), out);
+    bind(p, x, in);
+
+    cr_assert_eq(tess_prepared_bind_input(p, unused, out, sizeof out), TESS_OK);
+    expect_error(s, tess_prepared_bind_input(p, unused, out, 8), TESS_EBUFFER, "needs 24 bytes");
+    expect_error(s, tess_prepared_bind_input(p, vector(other, TESS_F64, 3), in, sizeof in),
+                 TESS_EINVAL, "not a placeholder of this session");
+
+    cr_assert_eq(tess_prepared_run(p), TESS_OK);
+    cr_assert(out[0] == -1 && out[2] == -3);
+    tess_session_close(other);
+    tess_session_close(s);
+}
+
+Test(api_prepared, a_refused_store_of_a_placeholder_makes_no_directory)
+{
+    char room[] = "/tmp/tessera-prepared-XXXXXX";
+    char path[64];
+    cr_assert(mkdtemp(room) != NULL);
+    snprintf(path, sizeof path, "%s/refused.zarr", room);
+    tess_session *s = open_embedded(1);
+
+    expect_error(s, tess_store(vector(s, TESS_F64, 3), path, "x", NULL), TESS_EINVAL,
+                 "depends on a placeholder");
+
+    cr_assert_eq(rmdir(room), 0);
     tess_session_close(s);
 }

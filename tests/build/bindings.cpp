@@ -198,6 +198,58 @@ prepared_computes_read_their_buffers(const tessera::session &session)
     EXPECT(doubled[2] == 18 && largest == 9);
 }
 
+static void
+results_go_to_buffers_with_strides(const tessera::array &x)
+{
+    int pairs[3][2] = {};
+    const int64_t stride = sizeof pairs[0];
+    tessera::prepared job(-x);
+    x.compute(&pairs[0][0], &stride);
+    job.bind_output(0, &pairs[0][1], x.shape(), &stride);
+    job.run();
+    EXPECT(pairs[1][0] == 3 && pairs[2][0] == 6 && pairs[1][1] == -3 && pairs[2][1] == -6);
+}
+
+static tess_status
+throwing(tess_task *task)
+{
+    if (task->arguments.integers[0] == 0) {
+        throw std::out_of_range("no such cell");
+    }
+    if (task->arguments.integers[0] == 1) {
+        throw std::bad_alloc();
+    }
+    throw 7;
+}
+
+static void
+exceptions_of_kernels_are_errors(const tessera::array &x)
+{
+    const tess_function function = {"throwing", throwing, nullptr};
+    const char *const texts[] = {"no such cell", "bad_alloc", "no std::exception"};
+    EXPECT(tess_function_register(&function) == TESS_OK);
+    for (int64_t kind = 0; kind < 3; kind++) {
+        tess_apply how = {};
+        how.function = "throwing";
+        how.arguments.integers = &kind;
+        how.arguments.integer_count = 1;
+        tess_array *input = x.get();
+        const tessera::array y(x.home(), tess_map_blocks(&how, &input, 1));
+        EXPECT(throws(kind == 1 ? TESS_ENOMEM : TESS_EINVAL, texts[kind], [&] { y.compute<int>(); }));
+    }
+}
+
+static void
+exceptions_in_modules_are_errors(const tessera::array &x)
+{
+    EXPECT(tess_module_load("throwing_module.so", nullptr, 0) == TESS_OK);
+    tess_apply how = {};
+    how.function = "throwing_in_module";
+    tess_array *input = x.get();
+    const tessera::array y(x.home(), tess_map_blocks(&how, &input, 1));
+    EXPECT(throws(TESS_EINVAL, "from a module", [&] { y.compute<int>(); }));
+}
+
 int
 main()
 {
@@ -213,5 +265,8 @@ main()
     arrays_pass_through_dlpack(x);
     netcdf_is_written(x);
     prepared_computes_read_their_buffers(x.home());
+    results_go_to_buffers_with_strides(x);
+    exceptions_of_kernels_are_errors(x);
+    exceptions_in_modules_are_errors(x);
     return failures > 0;
 }

@@ -51,11 +51,13 @@ program bindings
 
     call check_times()
     call check_prepared()
+    call check_components()
 
     call expect(tess_get(x, turned) == TESS_ESHAPE, "another shape")
     call expect(index(tess_text(tess_session_error(session)), "(4, 3)") > 0, "its message")
     call expect(tess_get(tess_sum(x, tess_axis(99)), i) == TESS_EINVAL, "no axis")
-    call expect(tess_array_status(tess_from(session, a(2, :))) == TESS_EINVAL, "memory with gaps")
+    call expect(tess_get(tess_from(session, a(2, 4:1:-2)), row) == TESS_OK, "get")
+    call expect(all(row == a(2, 4:1:-2)), "memory with gaps")
     call expect(tess_get(tess_array(), i) == TESS_EINVAL, "no array")
     got = a
     both(1) = tess_from_copy(session, got)
@@ -142,6 +144,52 @@ contains
             call expect(tess_prepared_run(prepared) == TESS_OK, "run")
             call expect(all(doubled == 2 * field) .and. total == sum(field), "prepared results")
         end do
+        call tess_prepared_free(prepared)
+    end subroutine
+
+    ! The size of the type is no multiple of that of its complex component.
+    subroutine check_components()
+        type particle
+            real(c_double) :: x, mass
+            complex(c_double) :: wave
+            real(c_double) :: charge
+        end type
+        type(particle), target :: p(3, 4)
+        real(c_double), pointer :: masses(:, :)
+        complex(c_double), pointer :: waves(:, :)
+        complex(c_double) :: plain(3, 4)
+        complex(c_double), target :: ghosts(5, 6)
+        type(tess_array) :: input
+        type(tess_prepared) :: prepared
+        p = particle(-1, 0, 0, -2)
+        p%mass = a
+        p%wave = cmplx(a, -a, c_double)
+        masses => p%mass
+        waves => p%wave
+
+        call expect(tess_get(tess_from(session, p%mass) + tess_from(session, masses), got) == TESS_OK, "get")
+        call expect(all(got == 2 * a), "a component is read in place")
+        call expect(tess_array_status(tess_from(session, waves)) == TESS_EINVAL, "a complex component")
+        call expect(tess_get(tess_from_copy(session, waves) + tess_from_copy(session, p%wave), plain) == TESS_OK, "get")
+        call expect(all(abs(plain - 2 * cmplx(a, -a, c_double)) < 1d-12), "complex components")
+        call expect(tess_get(x * 5, masses) == TESS_OK, "get")
+        call expect(tess_get(x * 6, p%wave) == TESS_OK, "get")
+        call expect(all(nint(p%mass) == 5 * a) .and. all(nint(p%wave%re) == 6 * a), "into components")
+
+        input = tess_placeholder(session, TESS_F64, shape(p))
+        call expect(tess_prepare([input], prepared) == TESS_OK, "prepare")
+        call expect(tess_bind(prepared, input, p%x) == TESS_EINVAL, "a component as an input")
+        call tess_prepared_free(prepared)
+        call expect(tess_prepare([x * 7d0, tess_complex(x * 1d0, x * 2d0)], prepared) == TESS_OK, "prepare")
+        call expect(tess_bind(prepared, 0, p%mass) == TESS_OK, "bind")
+        call expect(tess_bind(prepared, 1, p%wave) == TESS_EINVAL, "a complex component as an output")
+        ghosts = 0
+        call expect(tess_bind(prepared, 1, ghosts(2:4, 5:2:-1)) == TESS_OK, "bind")
+        call expect(tess_prepared_run(prepared) == TESS_OK, "run")
+        call expect(all(nint(p%mass) == 7 * a), "a bound component")
+        call expect(all(nint(aimag(ghosts(2:4, 5:2:-1))) == 2 * a) .and. nint(real(sum(ghosts))) == sum(a), &
+                    "a bound section")
+        call expect(all(nint(p%x) == -1) .and. all(nint(p%charge) == -2), "the other components")
         call tess_prepared_free(prepared)
     end subroutine
 

@@ -1,12 +1,14 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// Results that a client lets write over its own memory, which workers read meanwhile.
+// Results that a client lets write over its own memory, which workers read meanwhile, and results
+// that go to buffers with strides.
 
 #include <stdio.h>
 #include <stdlib.h>
 
 #include "tests/support/overlap.h"
 #include "tests/support/processes.h"
+#include "tests/support/strided_cases.h"
 
 int
 main(void)
@@ -19,6 +21,7 @@ main(void)
         test_check(overlap_run(session, &overlap_cases[i], 40, false), "%s", overlap_cases[i].name);
         test_check(overlap_run(session, &overlap_cases[i], 17, true), "%s", overlap_cases[i].name);
     }
+    test_check(strided_all_match(session), "outputs with strides");
     tess_session_close(session);
     test_cluster_stop(&cluster);
     puts("overlap: ok");

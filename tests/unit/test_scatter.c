@@ -52,7 +52,7 @@ check_with(const struct tsi_grid *grid, size_t bytes, struct tsi_helper *helper)
                 at[a] = 0;
             }
         }
-        tsi_scatter_chunk(grid, k, bytes, chunk, copy, helper);
+        tsi_scatter_chunk(grid, k, bytes, chunk, copy, NULL, helper);
     }
     cr_assert(memcmp(copy, array, all) == 0);
     cr_assert(copy[all] == 0xEE, "a byte behind the array has changed");

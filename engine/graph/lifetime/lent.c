@@ -152,6 +152,15 @@ find_leaf(struct tess_array *x)
     return x;
 }
 
+const struct tess_array *
+tsi_lent_placeholder_memory(struct tess_array *x)
+{
+    const struct tess_array *leaf = x->needs_binding ? find_leaf(x) : NULL;
+    const bool is_placeholder = leaf != NULL && leaf->kind == TSI_NODE_MEMORY &&
+                                leaf->memory.lease->placeholder_serial == x->serial;
+    return is_placeholder ? leaf : NULL;
+}
+
 void
 tess_array_set_constant(tess_array *x)
 {

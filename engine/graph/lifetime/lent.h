@@ -20,4 +20,11 @@ struct tess_array *tsi_lent_array(struct tess_session *session, const void *data
 struct tess_array *tsi_lent_adopt(struct tess_session *session, void *data, tess_dtype dtype,
                                   tess_shape shape, tess_chunks chunks);
 
+// Why an array with `needs_binding` is refused.
+#define TSI_LENT_UNBOUND_TEXT                                                                      \
+    "the array depends on a placeholder, which has values only during tess_prepared_run()"
+
+// The MEMORY of an array that tess_placeholder() has returned; NULL for any other array.
+const struct tess_array *tsi_lent_placeholder_memory(struct tess_array *x);
+
 #endif

@@ -6,6 +6,7 @@
 
 #include <stdatomic.h>
 
+#include "engine/base/affinity.h"
 #include "engine/base/clock.h"
 #include "engine/base/machine.h"
 #include "engine/base/thread.h"
@@ -102,9 +103,12 @@ tsi_each_file(const tess_session *session, int64_t count, tsi_each_file_step *st
               struct tsi_error *error)
 {
     const int64_t useful = count / FILES_PER_THREAD;
+    tsi_affinity_choose(&session->processors);
     const int processors = useful > 1 ? tsi_machine_processors() : 1;
-    return run_threads(useful < processors ? useful : processors, session, count, step, context,
-                       error);
+    const tess_status status = run_threads(useful < processors ? useful : processors, session,
+                                           count, step, context, error);
+    tsi_affinity_choose(NULL);
+    return status;
 }
 
 tess_status

@@ -7,8 +7,10 @@
 #include <stdio.h>
 #include <string.h>
 
+#include "engine/base/affinity.h"
 #include "engine/base/log.h"
 #include "engine/base/number.h"
+#include "engine/graph/lifetime/lent.h"
 #include "engine/graph/session.h"
 #include "engine/ops/io/fingerprint.h"
 #include "engine/ops/io/source.h"
@@ -218,6 +220,10 @@ tess_array *(tess_store_begin)(tess_array *x, const char *location, const char *
         return tsi_builder_end(&builder,
                                tsi_node_fail(session, TESS_EINVAL, "store", "`storing` is NULL"));
     }
+    if (x->needs_binding) {
+        return tsi_builder_end(
+            &builder, tsi_node_fail(session, TESS_EINVAL, "store", "%s", TSI_LENT_UNBOUND_TEXT));
+    }
     *storing = tsi_calloc(1, sizeof **storing);
     tess_array *bytes = tsi_builder_end(
         &builder, *storing != NULL ? begin(x, location, name, options, *storing)
@@ -268,7 +274,9 @@ tess_status(tess_store_commit)(tess_session *session, tess_storing *storing)
     status =
         status == TESS_OK && !storing->is_committed ? tsi_resume_seal(storing, &error) : status;
     status = status == TESS_OK && copies ? copy_into_place(session, storing, &error) : status;
+    tsi_affinity_choose(session != NULL ? &session->processors : NULL); // threads remove old files
     status = status == TESS_OK ? tsi_storing_commit(storing, &error) : status;
+    tsi_affinity_choose(NULL);
     tsi_store_watch(NULL);
     storing->is_committed = true;
     if (status != TESS_OK && storing->keeps_scratch) {
