@@ -199,8 +199,10 @@ def _run(
 def explained(x: Any, optimize_graph: bool) -> str:
     """Return the plan of an array as text."""
     disabled = disabled_passes(optimize_graph)
-    is_partial = unknown_sizes.is_unknown(x)
-    arrays = unknown_sizes.known_inputs(x) if is_partial else [x]
+    if is_partial := unknown_sizes.is_unknown(x):
+        arrays = unknown_sizes.known_inputs(x)
+    else:
+        arrays = [x if x._encoded is None else _core.annotated(x)]
     how = Scheduling(arrays[0].session)
     with _with_chosen_readers(list(filter(is_expression, arrays)), how):
         explain = _core.routines.explain_many

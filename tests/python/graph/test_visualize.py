@@ -114,6 +114,8 @@ UNKNOWN_SIZES = {
     "rows": lambda x: x[x[:, 0] > 3] * 2,
     "later steps": lambda x: x[x > 3].cumsum(axis=0).max(),
     "unique": da.unique,
+    "times": lambda x: x.astype("m8[s]")[x > 3],
+    "sorted times": lambda x: da.unique(x.astype("M8[D]")),
     "function": lambda x: x.map_blocks(
         lambda block: block[1:], chunks=((np.nan,) * 3, (2, 2)), meta=x._meta
     ),

@@ -16,7 +16,6 @@ from typing import Any
 import numpy as np
 
 from tessera import _core
-from tessera._graph.plan import explained
 from tessera._serialize.registry import registered
 from tessera._util import moved
 from tessera.array._base.adapt import MASKS, need_of
@@ -42,7 +41,6 @@ ROUTINES: dict[str, Callable[..., Any]] = {
     **moves.ROUTINES,
     **{name: partial(_of_truths, name) for name in ("nonzero", "argwhere", "flatnonzero")},
     "cast": lambda x, dtype: x.astype(dtype),
-    "explain": lambda x, optimize_graph=True: explained(stored(x), optimize_graph),
     "settle": lambda x: _core.routines.settle(stored(x)),
 }
 
