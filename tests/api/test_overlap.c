@@ -146,22 +146,25 @@ enum { UPDATED = 1 << 20 };
 static tess_status
 update_and_fail(tess_session *s, double *state)
 {
-    static int64_t kinds[UPDATED];
     static const double increments[] = {1};
     const tess_shape shape = TESS_SHAPE(UPDATED);
     const tess_chunks chunks = TESS_CHUNKS(UPDATED / 32);
+    int64_t *kinds = calloc(UPDATED, sizeof *kinds);
+    cr_assert(state != NULL && kinds != NULL);
     kinds[UPDATED - 1] = 7;
     tess_array *x = tess_from_memory(s, state, TESS_F64, shape, NULL, chunks);
     tess_array *kind = tess_from_memory(s, kinds, TESS_I64, shape, NULL, chunks);
     tess_array *table =
         tess_from_memory(s, increments, TESS_F64, TESS_SHAPE(1), NULL, TESS_CHUNKS_AUTO);
-    return tess_compute(tess_add(x, tess_take(table, tess_abs(kind), 0)), state,
-                        UPDATED * sizeof *state);
+    const tess_status status = tess_compute(tess_add(x, tess_take(table, tess_abs(kind), 0)), state,
+                                            UPDATED * sizeof *state);
+    free(kinds);
+    return status;
 }
 
 Test(api_overlap, a_failed_update_leaves_its_memory_unchanged)
 {
-    static double state[UPDATED];
+    double *state = calloc(UPDATED, sizeof *state);
     tess_session *session = open_embedded(1);
     cr_assert_eq(update_and_fail(session, state), TESS_EINDEX);
     for (int i = 0; i < UPDATED; i++) {
@@ -169,14 +172,16 @@ Test(api_overlap, a_failed_update_leaves_its_memory_unchanged)
     }
     cr_assert(strstr(tess_session_error(session), "spoiled") == NULL);
     tess_session_close(session);
+    free(state);
 }
 
 Test(api_overlap, a_failed_update_without_room_for_a_copy_says_that_it_is_spoiled)
 {
-    static double state[UPDATED];
-    tess_session *session = open_limited(1, sizeof state);
+    double *state = calloc(UPDATED, sizeof *state);
+    tess_session *session = open_limited(1, UPDATED * sizeof *state);
     cr_assert_eq(update_and_fail(session, state), TESS_EINDEX);
     cr_assert(strstr(tess_session_error(session), "buffer 0 is spoiled") != NULL, "%s",
               tess_session_error(session));
     tess_session_close(session);
+    free(state);
 }

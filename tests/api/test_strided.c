@@ -5,7 +5,7 @@
 #include "tests/support/api.h"
 #include "tests/support/strided_cases.h"
 
-enum { SIDE = 300, PARTICLES = 5000 };
+enum { SIDE = 150, PARTICLES = 5000 };
 
 struct particle {
     double x;
@@ -31,7 +31,7 @@ Test(api_strided, a_stencil_goes_between_the_ghost_cells_that_it_reads)
     memcpy(before, field, sizeof field);
     tess_session *s = open_embedded(2);
     tess_array *x = tess_from_memory(s, field, TESS_I64, TESS_SHAPE(SIDE + 2, SIDE + 2), NULL,
-                                     TESS_CHUNKS(70, 130));
+                                     TESS_CHUNKS(40, 70));
     tess_array *above = tess_slice(x, TESS_INDEX(TESS_RANGE(0, -2, 1), TESS_RANGE(1, -1, 1)));
     tess_array *right = tess_slice(x, TESS_INDEX(TESS_RANGE(1, -1, 1), TESS_RANGE(2, SIDE + 2, 1)));
 
