@@ -3,7 +3,7 @@
 # Tessera: a library, two daemons and a benchmark program. One static library a layer; the shared
 # library, the daemons and the tests are put together from them.
 
-cmake_minimum_required(VERSION 3.25)
+cmake_minimum_required(VERSION 3.25...4.4)
 
 # The version is written once, in the public header.
 file(STRINGS include/tessera/version.h version_line REGEX "define TESS_VERSION_TEXT")

@@ -3,7 +3,17 @@
 # How every file of the project is compiled. Nothing here depends on the machine that builds: the
 # only files compiled for a particular instruction set are those of tess_layer() named isa_*.c.
 
-set(CMAKE_C_STANDARD 17)
+# The sources are compiled as C23 and C++23 by the compilers that support these standards well. They
+# are also valid C17 and C++17, because the compilers of Debian 12 must build them.
+if((CMAKE_C_COMPILER_ID STREQUAL "GNU" AND CMAKE_C_COMPILER_VERSION VERSION_GREATER_EQUAL 15) OR
+   (CMAKE_C_COMPILER_ID STREQUAL "Clang" AND CMAKE_C_COMPILER_VERSION VERSION_GREATER_EQUAL 20))
+    set(CMAKE_C_STANDARD 23)
+    set(CMAKE_CXX_STANDARD 23)
+else()
+    set(CMAKE_C_STANDARD 17)
+    set(CMAKE_CXX_STANDARD 17)
+endif()
+set(CMAKE_CXX_SCAN_FOR_MODULES OFF)
 set(CMAKE_C_STANDARD_REQUIRED ON)
 set(CMAKE_C_EXTENSIONS OFF)
 set(CMAKE_C_VISIBILITY_PRESET hidden)
@@ -32,6 +42,12 @@ target_compile_definitions(tess_settings INTERFACE
     _GNU_SOURCE $<$<CONFIG:Release>:_FORTIFY_SOURCE=2>)
 target_include_directories(tess_settings INTERFACE ${PROJECT_SOURCE_DIR}
                                                    ${PROJECT_SOURCE_DIR}/include)
+
+# Since version 15, gcc clears only the initialized member of a union, but nodes are copied and sent
+# as bytes.
+if(CMAKE_C_COMPILER_ID STREQUAL "GNU" AND CMAKE_C_COMPILER_VERSION VERSION_GREATER_EQUAL 15)
+    target_compile_options(tess_settings INTERFACE -fzero-init-padding-bits=unions)
+endif()
 
 # Messages are cut to their room by snprintf() on purpose, so gcc's warning of that is off.
 # Integer constants are enumerators, so clang's warning of their use with floats is off too.

@@ -25,7 +25,7 @@ if(TESSERA_BUNDLE)
 endif()
 add_library(tess_assembler OBJECT engine/codegen/x86.cpp)
 set_target_properties(tess_assembler PROPERTIES
-    CXX_STANDARD 17 CXX_VISIBILITY_PRESET hidden VISIBILITY_INLINES_HIDDEN ON
+    CXX_VISIBILITY_PRESET hidden VISIBILITY_INLINES_HIDDEN ON
     COMPILE_OPTIONS "-O2;-Wall;-Wextra" COMPILE_DEFINITIONS NDEBUG)
 target_include_directories(tess_assembler PRIVATE ${PROJECT_SOURCE_DIR})
 target_include_directories(tess_assembler SYSTEM PRIVATE ${XBYAK_INCLUDE_DIR})

@@ -35,7 +35,12 @@ make_oldest()
     fi
     sh scripts/install-deps.sh python
     rm -rf "$env"
-    python3 -m venv "$env"
+    # The oldest NumPy has no wheels for later releases of Python.
+    if [ -x /usr/bin/python3.11 ]; then
+        /usr/bin/python3.11 -m venv "$env"
+    else
+        make_from_conda python=3.11
+    fi
     install -r "$pins"
     for version in $unsupported; do
         install --no-deps --target "$env/unsupported/$version" "xarray==$version"
