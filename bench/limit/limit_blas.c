@@ -12,6 +12,7 @@
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
+#include <time.h>
 #include <unistd.h>
 
 #include "bench/limit/limit.h"
@@ -60,9 +61,8 @@ decompose(const struct work *work)
 
 // Floating-point operations a second for a product, and otherwise seconds.
 static double
-run(void *state)
+measure(const struct work *work)
 {
-    const struct work *work = state;
     if (work->job >= CHOLESKY) {
         return decompose(work);
     }
@@ -77,6 +77,28 @@ run(void *state)
                     (float *)(void *)work->c, n);
     }
     return 2.0 * (double)n * (double)n * (double)n / (limit_now() - start);
+}
+
+// After a call, the threads of OpenBLAS spin for a while. They would take processors from the
+// contestant that runs next.
+static void
+wait_until_idle(void)
+{
+    enum { PAUSE_US = 5000, PAUSES_MAX = 100 };
+    bool is_busy = true;
+    for (int i = 0; i < PAUSES_MAX && is_busy; i++) {
+        const clock_t before = clock();
+        usleep(PAUSE_US);
+        is_busy = clock() - before > CLOCKS_PER_SEC / 1000;
+    }
+}
+
+static double
+run(void *state)
+{
+    const double result = measure(state);
+    wait_until_idle();
+    return result;
 }
 
 // Memory for float64 serves float32 too; the values are small numbers either way.
@@ -110,7 +132,7 @@ run_trial(struct work *work)
     work->size = work->size < TRIAL_SIZE ? work->size : TRIAL_SIZE;
     fill(work);
     for (int i = 0; i < TRIAL_REPEATS; i++) {
-        const double rate = run(work);
+        const double rate = measure(work);
         best = rate > best ? rate : best;
     }
     printf("%.17g\n", best);

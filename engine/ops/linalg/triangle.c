@@ -4,6 +4,7 @@
 // tiles and makes the rest anew as a smaller array. Tiles above the diagonal of Cholesky's rest are
 // read by nobody, so they are never computed.
 
+#include "engine/base/threshold.h"
 #include "engine/ops/linalg/matrix.h"
 
 // The first column of tiles of the factor of `*rest`, which begins at row `first` of the matrix and
@@ -43,6 +44,19 @@ cholesky_step(tess_array **rest, int64_t first, int64_t tile)
     return tsi_array_join(corner, below, -2);
 }
 
+// A tile on the diagonal is one task that all others wait for, so a single matrix gets about eight
+// tiles to a side even if its chunks are larger. Smaller tiles than these would slow the products.
+static int64_t
+working_tile(const tess_array *x, int64_t tile)
+{
+    enum { TILES_PER_SIDE = 8, TILE_MIN = 256, UNIT = 16 };
+    const int64_t rows = tsi_matrix_rows(x);
+    const int64_t share = (rows / TILES_PER_SIDE + UNIT - 1) / UNIT * UNIT;
+    const int64_t wanted = tsi_number_larger(tsi_threshold(TILE_MIN), share);
+    const bool is_single = tess_array_count(x) == rows * rows;
+    return is_single && rows >= 4 * wanted && tile > wanted + wanted / 4 ? wanted : tile;
+}
+
 static tess_array *
 cholesky(tess_array *x)
 {
@@ -50,7 +64,8 @@ cholesky(tess_array *x)
         return tsi_matrix_map(&tsi_small_cholesky_descriptor, x, NULL, tsi_matrix_rows(x),
                               tsi_matrix_rows(x));
     }
-    const int64_t tile = tsi_matrix_tile(x);
+    const int64_t chunk = tsi_matrix_tile(x);
+    const int64_t tile = working_tile(x, chunk);
     tess_array *rest = tsi_matrix_cut(x, tile, tile);
     tess_array *columns[TSI_MATRIX_STEPS_MAX];
     int count = 0;
@@ -61,7 +76,8 @@ cholesky(tess_array *x)
                        : tsi_array_join(tsi_matrix_zeros(x, first, tsi_matrix_columns(column)),
                                         column, -2);
     }
-    return count > 0 ? tess_concatenate(columns, count, -1) : x;
+    tess_array *factor = count > 0 ? tess_concatenate(columns, count, -1) : x;
+    return tile < chunk ? tsi_matrix_cut(factor, chunk, chunk) : factor;
 }
 
 TSI_BUILD(cholesky, tess_array *x, bool upper)

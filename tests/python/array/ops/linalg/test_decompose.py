@@ -185,6 +185,18 @@ def test_cholesky_of_tiles_that_are_halved(dtype):
         linalg.cholesky(da.from_array(a, 210), lower=True).compute()
 
 
+@pytest.mark.parametrize(("dtype", "chunk"), [("f4", 1100), ("f8", 450), ("c16", 700)])
+def test_cholesky_divides_large_chunks_and_restores_them(dtype, chunk):
+    a = matrices((1100, 1100), dtype)
+    a = a @ adjoint(a) + np.eye(1100, dtype=dtype)
+    x = da.from_array(a, chunk)
+    upper = linalg.cholesky(x)
+    assert upper.chunks == x.chunks
+    upper = upper.compute()
+    assert not np.tril(upper, -1).any()
+    close(adjoint(upper) @ upper, a)
+
+
 def test_eigenvalues():
     for a, x in each(SQUARE, KINDS[:1]):
         whole = a + adjoint(a)
