@@ -20,6 +20,7 @@
 #include <complex>
 #include <iterator>
 #include <memory>
+#include <ostream>
 #include <stdexcept>
 #include <string>
 #include <tuple>
@@ -99,6 +100,16 @@ using if_in_order = std::enable_if_t<!mixes_up<Function, std::tuple<const Argume
 
 class place;
 
+// Closes a session, and then frees the functions that its tasks may have been running.
+struct session_closer {
+    std::vector<std::shared_ptr<void>> functions;
+    void operator()(tess_session *handle)
+    {
+        tess_session_close(handle);
+        functions.clear();
+    }
+};
+
 struct tensor_deleter {
     void operator()(DLManagedTensorVersioned *tensor) const
     {
@@ -123,7 +134,7 @@ class session
   public:
     // Opens a session with tess_session_open_with(). Throws `error` on failure.
     explicit session(const char *where = nullptr, const tess_session_options *options = nullptr)
-        : handle_(tess_session_open_with(where, options), tess_session_close)
+        : handle_(tess_session_open_with(where, options), detail::session_closer())
     {
         check(tess_session_status(get()));
     }
@@ -140,6 +151,25 @@ class session
         if (status != TESS_OK) {
             throw error(status, tess_session_error(get()));
         }
+    }
+
+    // Waits until the cluster has `count` workers. See tess_session_wait_for_workers().
+    void wait_for_workers(int count, int64_t timeout_ms = -1) const
+    {
+        check((tess_session_wait_for_workers)(get(), count, timeout_ms));
+    }
+
+    // Returns a name for `function` of tess_apply, under which tasks call a copy of `run`. That takes
+    // a `tess_task *` and returns a tess_status. The copy lasts as long as the session, and several
+    // threads may call it at once. See tess_session_function().
+    template <class Callable> const char *function(Callable run) const
+    {
+        const auto copy = std::make_shared<Callable>(std::move(run));
+        std::get_deleter<detail::session_closer>(handle_)->functions.push_back(copy);
+        const auto call = [](tess_task *task) -> tess_status {
+            return (*static_cast<const Callable *>(task->user))(task);
+        };
+        return tess_session_function(get(), call, copy.get());
     }
 
     // Calls a C function whose first parameter is the session, and returns the resulting array.
@@ -213,6 +243,11 @@ class array
     tess_shape shape() const
     {
         return tess_array_shape(get());
+    }
+    // Returns the chunks, which are valid as long as the array.
+    tess_chunks chunks() const
+    {
+        return tess_array_chunks(get());
     }
     // Returns the number of elements.
     int64_t size() const
@@ -609,6 +644,16 @@ call(tess_array *(*function)(Parameter...), Argument &&...arguments)
     return detail::apply(function, arguments...);
 }
 
+// Writes the array as NumPy prints it. See tess_format().
+inline std::ostream &
+operator<<(std::ostream &out, const array &x)
+{
+    const detail::call_guard guard;
+    const char *text = nullptr;
+    x.home().check((tess_format)(x.get(), &text));
+    return out << text;
+}
+
 // Persists arrays of one session together, so that shared intermediate results are computed once.
 inline void
 persist(const std::vector<array> &arrays)
@@ -672,9 +717,16 @@ TESSERA_MAP(acos) TESSERA_MAP(atan) TESSERA_MAP(atan2) TESSERA_MAP(sinh) TESSERA
 TESSERA_MAP(tanh) TESSERA_MAP(hypot) TESSERA_MAP(floor) TESSERA_MAP(ceil) TESSERA_MAP(trunc)
 TESSERA_MAP(round) TESSERA_MAP(minimum) TESSERA_MAP(maximum) TESSERA_MAP(clip) TESSERA_MAP(where)
 TESSERA_MAP(isnan) TESSERA_MAP(isfinite) TESSERA_MAP(real) TESSERA_MAP(imag) TESSERA_MAP(conj)
-TESSERA_MAP(matmul)
+TESSERA_MAP(matmul) TESSERA_MAP(zeros_like) TESSERA_MAP(ones_like)
 TESSERA_FOLD(sum) TESSERA_FOLD(prod) TESSERA_FOLD(mean) TESSERA_FOLD(min) TESSERA_FOLD(max)
 TESSERA_FOLD(argmin) TESSERA_FOLD(argmax) TESSERA_FOLD(any) TESSERA_FOLD(all)
+
+// Returns an array of the shape, chunks and dtype of `x`, filled with a number or another array.
+template <class Value> detail::of_operands<array, Value> full_like(const array &x, const Value &value)
+{
+    const detail::call_guard guard;
+    return {x.home(), (tess_full_like)(x.get(), TESS_GIVEN_OPERAND(detail::plain(value)))};
+}
 
 // The result of array::at(). Only the temporary can be assigned to, so it never outlives its array.
 class detail::place

@@ -2,11 +2,14 @@
 #
 # Makes tessera.f90 from the public headers, so that the two cannot differ. It is installed as source,
 # because a compiled module suits one version of one compiler. A function of sessions or arrays is in
-# it if all its types are in the table here; one that takes a callback is not.
+# it if all its types are in the table here; one that takes a callback is not, except for
+# tess_session_function().
 #
 #   cmake -DINCLUDE=include -DOUT=tessera.f90 -P cmake/fortran/module.cmake
 
-cmake_minimum_required(VERSION 3.20)
+cmake_minimum_required(VERSION 3.25...4.4)
+
+include(${CMAKE_CURRENT_LIST_DIR}/numbers.cmake)
 
 # A type of C, with _ for blanks and P for stars, and what it is in Fortran.
 set(value_int "integer(c_int)")
@@ -38,6 +41,8 @@ set(list_const_int_P "integer(c_int), intent(in)")
 set(list_const_int64_t_P "integer(c_int64_t), intent(in)")
 set(list_const_double_P "real(c_double), intent(in)")
 set(list_tess_array_Pconst_P "type(tess_array), intent(in)")
+set(list_const_tess_halo_P "type(tess_halo), intent(in)")
+set(list_const_tess_halo_Pconst_P "type(c_ptr), intent(in)")
 set(list_tess_array_PP "type(tess_array), intent(inout)")
 
 # A tensor of DLPack is a plain pointer, which an output parameter returns.
@@ -49,6 +54,10 @@ set(output_tess_series_PP "type(tess_series)")
 set(output_tess_dataset_PP "type(tess_dataset)")
 set(output_tess_entry_PP "type(tess_entry)")
 set(output_int64_t_P "integer(c_int64_t)")
+set(output_const_char_PP "type(c_ptr)")
+
+# Structures that are passed by reference.
+set(input_const_tess_apply_P "type(tess_apply)")
 
 # Sets `type` and `name` by a declaration such as "const int *axes".
 function(split_declaration text)
@@ -62,22 +71,26 @@ endfunction()
 
 function(add_interface head parameters)
     set(names "")
-    set(lines "")
+    set(dummies "")
     string(REPLACE "," ";" parameters "${parameters}")
     foreach(parameter IN LISTS parameters)
         split_declaration("${parameter}")
         list(APPEND names ${name})
         string(REGEX REPLACE "^const_tess_.*_options_P$" const_void_P type "${type}")
         if(DEFINED list_${type})
-            string(APPEND lines "            ${list_${type}}, optional :: ${name}(*)\n")
+            list(APPEND dummies "${list_${type}}, optional :: ${name}(*)")
+        elseif(DEFINED input_${type})
+            list(APPEND dummies "${input_${type}}, intent(in) :: ${name}")
         elseif(DEFINED output_${type})
-            string(APPEND lines "            ${output_${type}}, intent(out) :: ${name}\n")
+            list(APPEND dummies "${output_${type}}, intent(out) :: ${name}")
         elseif(DEFINED value_${type})
-            string(APPEND lines "            ${value_${type}}, value, intent(in) :: ${name}\n")
+            list(APPEND dummies "${value_${type}}, value, intent(in) :: ${name}")
         else()
             return()
         endif()
     endforeach()
+    list(TRANSFORM dummies REPLACE "^(.+)$" "            \\1\n" OUTPUT_VARIABLE lines)
+    list(JOIN lines "" lines)
     split_declaration("${head}")
     if(type STREQUAL "void")
         set(kind subroutine)
@@ -87,10 +100,11 @@ function(add_interface head parameters)
     else()
         return()
     endif()
+    add_numbers(${name} "${value_${type}}" "${names}" "${dummies}")
     list(JOIN names ", " names)
     string(APPEND interfaces "        ${kind} ${name}( &\n                ${names}) bind(c)\n"
                              "            import\n${lines}        end ${kind}\n")
-    set(interfaces "${interfaces}" PARENT_SCOPE)
+    return(PROPAGATE interfaces generics procedures specifics_${name})
 endfunction()
 
 # Fortran knows no case, so a constant that is spelled as a function gets _ behind its name.
@@ -141,7 +155,7 @@ endforeach()
 string(REGEX MATCHALL "TESS_API [a-z0-9_ *]+\\([A-Za-z0-9_ *,]+\\)" declarations "${api}")
 list(FILTER declarations INCLUDE REGEX
      "tess_(array|session|series|netcdf|dataset_close|entry_free|dlpack|dtype|status_|prepared)")
-list(FILTER declarations EXCLUDE REGEX "tess_placeholder") # the template wraps it
+list(FILTER declarations EXCLUDE REGEX "tess_(placeholder|print)\\(") # the template has its own
 list(REMOVE_DUPLICATES declarations)
 foreach(declaration IN LISTS declarations)
     string(REGEX MATCH "TESS_API (.*)\\((.*)\\)" found "${declaration}")
@@ -159,7 +173,9 @@ set(symbols + - * / ** == /= < <= > >= .and. .or.)
 set(names add subtract multiply divide power equal not_equal less less_equal greater greater_equal
           logical_and logical_or)
 foreach(symbol name IN ZIP_LISTS symbols names)
-    add_template(${CMAKE_CURRENT_LIST_DIR}/operator.f90.in)
+    string(APPEND generics "    interface operator(${symbol})\n"
+                           "        procedure tess_${name}, ${specifics_tess_${name}}\n"
+                           "    end interface\n")
 endforeach()
 
 file(REMOVE ${OUT})

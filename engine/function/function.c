@@ -12,6 +12,7 @@
 #include "engine/base/reads.h"
 #include "engine/base/status.h"
 #include "engine/base/threshold.h"
+#include "engine/function/unnamed.h"
 
 struct entry {
     struct entry *next;
@@ -63,16 +64,33 @@ tess_function_register(const tess_function *function)
     return tess_function_register_guarded(function, NULL);
 }
 
+// Returns the user's function of that name and sets its guard, or returns NULL.
+static const tess_function *
+find_function(const char *name, tess_function_guard **guard)
+{
+    const struct entry *entry = find_registered(atomic_load(&entries), name);
+    if (entry != NULL) {
+        *guard = entry->guard;
+        return &entry->function;
+    }
+    const struct tsi_unnamed *unnamed = tsi_unnamed_find(name);
+    *guard = unnamed != NULL ? unnamed->guard : NULL;
+    return unnamed != NULL ? &unnamed->function : NULL;
+}
+
 bool
 tsi_function_exists(const char *name)
 {
-    return tsi_descriptor_find(name) != NULL ||
-           find_registered(atomic_load(&entries), name) != NULL;
+    tess_function_guard *guard = NULL;
+    return tsi_descriptor_find(name) != NULL || find_function(name, &guard) != NULL;
 }
 
 tess_status
 tsi_function_fail_missing(const char *name, struct tsi_error *error)
 {
+    if (tsi_unnamed_is_name(name)) {
+        return tsi_error_set(error, TESS_EINVAL, TSI_UNNAMED_ADVICE);
+    }
     return tsi_error_set(error, TESS_EINVAL,
                          "there is no function \"%s\": register it with tess_function_register(), "
                          "or start the workers with --module or --python-module",
@@ -136,13 +154,14 @@ tsi_function_run(const char *name, struct tsi_function_task *task)
     if (descriptor != NULL) {
         return run_primitive(descriptor, task);
     }
-    const struct entry *entry = find_registered(atomic_load(&entries), name);
-    if (entry == NULL) {
+    tess_function_guard *guard = NULL;
+    const tess_function *function = find_function(name, &guard);
+    if (function == NULL) {
         return tsi_function_fail_missing(name, task->error);
     }
-    task->task.user = entry->function.user;
-    const int status = (int)(entry->guard != NULL ? entry->guard(entry->function.run, &task->task)
-                                                  : entry->function.run(&task->task));
+    task->task.user = function->user;
+    const int status =
+        (int)(guard != NULL ? guard(function->run, &task->task) : function->run(&task->task));
     if (status == TESS_OK || tsi_status_is_error(status)) {
         return (tess_status)status;
     }

@@ -22,6 +22,7 @@
 #include "engine/graph/constructors/view.h"
 #include "engine/graph/dtypes/complex.h"
 #include "engine/graph/dtypes/half.h"
+#include "engine/graph/lifetime/chunk_lists.h"
 #include "engine/graph/lifetime/intern.h"
 #include "engine/graph/lifetime/owner.h"
 #include "engine/graph/premise.h"
@@ -294,8 +295,9 @@ inherit(struct tess_array *node)
         node->kind == TSI_NODE_MEMORY || node->kind == TSI_NODE_FILE || node->kind == TSI_NODE_CALL;
     node->has_functions = tsi_node_is_tied(node);
     node->repeats_persist = false;
-    node->needs_binding = node->kind == TSI_NODE_MEMORY && node->memory.lease != NULL &&
-                          node->memory.lease->placeholder_dtype != TESS_NONE;
+    node->needs_binding = (node->kind == TSI_NODE_MEMORY && node->memory.lease != NULL &&
+                           node->memory.lease->placeholder_dtype != TESS_NONE) ||
+                          (node->kind == TSI_NODE_SOURCE && node->source.seed_input != 0);
     for (int i = 0; i < node->operand_count; i++) {
         const struct tess_array *operand = node->operand[i];
         node->steps = operand->steps > node->steps ? operand->steps : node->steps;
@@ -462,6 +464,9 @@ tsi_node_become(struct tess_array *node, struct tess_array *same)
 void
 tsi_node_free(struct tess_array *node)
 {
+    if (node->session->chunk_lists.count > 0) {
+        tsi_chunk_lists_drop(node);
+    }
     drop_bounds(node, node->grid.ndim);
     tsi_cells_give(&node->session->cells, node, node->is_cell);
 }

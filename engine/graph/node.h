@@ -66,6 +66,8 @@ struct tsi_node_source {
     int64_t first;
     int64_t step[TESS_NDIM_MAX];
     struct tsi_source_params params;
+    // The serial of the placeholder whose value replaces the seed in a prepared compute, or 0.
+    uint64_t seed_input;
 };
 
 // The caller's memory, and whom to tell when nobody reads it any more. Such nodes equal no other.

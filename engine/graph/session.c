@@ -14,6 +14,7 @@
 #include "engine/base/log.h"
 #include "engine/base/memory.h"
 #include "engine/base/threshold.h"
+#include "engine/function/unnamed.h"
 #include "engine/graph/lifetime/owner.h"
 
 // Spans of a file are long enough with less than this together, whatever memory there is.
@@ -54,11 +55,14 @@ tsi_session_fini(struct tess_session *session)
     tsi_vec_fini(&session->cuts.last_count.sizes);
     tsi_map_fini(&session->interned);
     tsi_map_fini(&session->bounds);
+    tsi_map_fini(&session->chunk_lists);
     tsi_texts_fini(&session->texts);
     tsi_scope_fini(&session->scopes);
     tsi_free(session->worker_reports);
     tsi_free(session->tally);
     tsi_free(session->cluster_json);
+    tsi_free(session->array_text);
+    tsi_unnamed_free_all(session->functions);
 }
 
 static void

@@ -34,6 +34,7 @@ struct tess_session {
     struct tsi_cells cells;      // their memory
     struct tsi_map interned;     // hash of a node → the newest with that hash
     struct tsi_map bounds;       // address of boundaries of axes → nodes' axes that have them
+    struct tsi_map chunk_lists;  // serial of a node → sizes of its chunks (chunk_lists.h)
     struct tsi_texts texts;      // that the user may still read
     uint64_t epoch;              // how often something was persisted
     bool frees_kept;             // the program frees arrays that it had kept
@@ -68,11 +69,12 @@ struct tess_session {
     void *expand_user;
     tess_choose_attempts *choose_attempts; // of tess_session_attempts()
     void *attempts_user;
-    tess_status status;   // not TESS_OK: failed or closed
-    const char *error;    // the last message, "" if none
-    bool is_unsupported;  // as in struct tsi_error, of that failure
-    uint64_t next_id;     // of nodes
-    uint32_t next_stream; // of random arrays
+    tess_status status;            // not TESS_OK: failed or closed
+    const char *error;             // the last message, "" if none
+    bool is_unsupported;           // as in struct tsi_error, of that failure
+    uint64_t next_id;              // of nodes
+    uint32_t next_stream;          // of random arrays
+    struct tess_array *seed_input; // the placeholder that has their seed, or NULL
     // What one task may read of other tasks' chunks only to write longer spans of a file: as there
     // is room when a compute is planned, but no more than the second one.
     uint64_t gather_bytes;
@@ -93,10 +95,12 @@ struct tess_session {
     struct tess_prepared *prepared; // likewise
     struct tess_report report;
     struct tess_worker_report *worker_reports; // of the same compute; each name follows in memory
-    struct tsi_tally *tally;   // of the same; NULL until a scheduler was asked for it
-    uint64_t reported_job;     // its number
-    char *cluster_json;        // what tess_session_cluster() gave last
-    struct tsi_caller *caller; // of tasks, from the first one on
+    struct tsi_tally *tally;       // of the same; NULL until a scheduler was asked for it
+    uint64_t reported_job;         // its number
+    char *cluster_json;            // what tess_session_cluster() gave last
+    char *array_text;              // what tess_format() gave last
+    struct tsi_unnamed *functions; // of tess_session_function()
+    struct tsi_caller *caller;     // of tasks, from the first one on
 
     struct tsi_site_claim claim; // of the thread that is inside a call
     struct tsi_overwrites overwrites;

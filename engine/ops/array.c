@@ -10,6 +10,7 @@
 #include "engine/graph/arguments/broadcast.h"
 #include "engine/graph/constructors/slice.h"
 #include "engine/graph/constructors/view.h"
+#include "engine/graph/dtypes/cast.h"
 #include "engine/graph/dtypes/complex.h"
 #include "engine/graph/lifetime/owner.h"
 #include "engine/ops/builder.h"
@@ -252,6 +253,11 @@ tess_array *
 tsi_array_values(struct tsi_builder *builder, tess_array *values, tess_dtype dtype,
                  tess_shape shape)
 {
+    int64_t number = 0;
+    if (builder->has_numbers && !tsi_cast_holds(values, dtype, &number)) {
+        return tsi_builder_fail(builder, NULL, TESS_EOVERFLOW, "%lld does not fit in %s",
+                                (long long)number, tess_dtype_name(dtype));
+    }
     while (values->grid.ndim > shape.ndim && values->grid.axis[0].size == 1) {
         values = tess_slice(values, TESS_INDEX(TESS_AT(0)));
     }

@@ -18,11 +18,14 @@
 
 #include "tessera.h"
 
-// Calls made by an operation must not replace the source line that the user's call recorded.
+// Calls made by an operation must not replace the source line that the user's call recorded. Their
+// operands are always arrays.
 #undef TESS_SITED
 #undef TESS_SITED_STATUS
 #define TESS_SITED(type, call) (call)
 #define TESS_SITED_STATUS(call) (call)
+#undef TESS_GIVEN_OPERAND
+#define TESS_GIVEN_OPERAND(x) x
 
 #include "engine/graph/session.h"
 #include "engine/ops/array.h"
@@ -37,6 +40,7 @@ struct tsi_builder {
     tess_array *failed;
     struct tsi_arena arena;
     struct tsi_builder *outer;
+    bool has_numbers;  // some operands were given as numbers (tessera/operand.h)
     bool takes_stream; // of the session, if the operation succeeds
     uint32_t stream;
     // For parameters of kind OUT: the caller's pointers, which may be NULL, and their values.

@@ -3,6 +3,7 @@
 // The public functions of the rows of operations.def. Each one begins a builder, checks its
 // arguments by their kinds, and calls its body.
 
+#include "engine/graph/arguments/operand.h"
 #include "engine/ops/builder.h"
 
 struct argument {
@@ -46,17 +47,37 @@ begin(struct tsi_builder *builder, const char *name, const struct argument *argu
 }
 
 static bool
+is_number(const struct argument *argument)
+{
+    return argument->kind == TSI_PARAMETER_ARRAY &&
+           tsi_operand_is_number(*(tess_array **)argument->value);
+}
+
+// Replaces a number by a scalar, which the builder frees.
+static bool
+take_number(struct tsi_builder *builder, tess_array **number, tess_array *partner)
+{
+    builder->has_numbers = true;
+    *number = tsi_operand_scalar(*number, partner);
+    return tsi_builder_ok(builder, *number);
+}
+
+static bool
 enter(struct tsi_builder *builder, const char *name, const struct argument *arguments)
 {
     tess_array *singles[TSI_PARAMETERS_MAX] = {NULL};
     int count = 0;
+    bool has_numbers = false;
     for (const struct argument *at = arguments; at->kind != TSI_PARAMETER_END; at++) {
-        if (at->kind == TSI_PARAMETER_ARRAY ||
-            (at->kind == TSI_PARAMETER_OPTIONAL && *(tess_array **)at->value != NULL)) {
+        if (is_number(at)) {
+            has_numbers = true;
+        } else if (at->kind == TSI_PARAMETER_ARRAY ||
+                   (at->kind == TSI_PARAMETER_OPTIONAL && *(tess_array **)at->value != NULL)) {
             singles[count++] = *(tess_array **)at->value;
         }
     }
-    bool ok = begin(builder, name, arguments, singles, count);
+    // Numbers alone have no session, and fail as a NULL operand does.
+    bool ok = begin(builder, name, arguments, singles, count == 0 && has_numbers ? 1 : count);
     for (const struct argument *at = arguments; at->kind != TSI_PARAMETER_END; at++) {
         if (at->kind == TSI_PARAMETER_OUT) {
             builder->wanted[builder->result_count++] = *(tess_array ***)at->value;
@@ -64,6 +85,8 @@ enter(struct tsi_builder *builder, const char *name, const struct argument *argu
             tess_array *const *list = *(tess_array *const **)at->value;
             ok = tsi_builder_operands(builder, list, length_of(at));
             singles[0] = ok && count == 0 ? list[0] : singles[0];
+        } else if (ok && is_number(at)) {
+            ok = take_number(builder, at->value, singles[0]);
         } else if (ok && at->kind == TSI_PARAMETER_AXIS) {
             ok = tsi_builder_axis(builder, singles[0], at->value);
         }

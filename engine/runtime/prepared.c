@@ -2,7 +2,8 @@
 //
 // A run is an ordinary compute, during which the placeholders point to their buffers. A direct run
 // (local_direct.c) leaves the plan with its future, so the next run starts from that plan. The
-// scheduler takes the plan of any other job, and the next run makes a new one.
+// scheduler takes the plan of any other job, and the next run makes a new one. Seeds are
+// constants of a plan, so a run with a new seed also makes one.
 
 #include "tessera/prepared.h"
 
@@ -13,6 +14,7 @@
 #include "engine/base/memory.h"
 #include "engine/base/number.h"
 #include "engine/base/text.h"
+#include "engine/graph/copies/substitute.h"
 #include "engine/graph/lifetime/lent.h"
 #include "engine/graph/lifetime/owner.h"
 #include "engine/graph/walk.h"
@@ -21,7 +23,8 @@
 #include "engine/runtime/strided.h"
 
 struct input {
-    struct tess_array *node; // the MEMORY of a placeholder
+    uint64_t serial;         // of the MEMORY of a placeholder
+    struct tess_array *node; // that MEMORY; NULL if it is only the seed of sources
     const void *data;
     bool is_bound;
 };
@@ -44,11 +47,14 @@ struct tess_prepared {
     struct tess_session *session;
     struct tess_prepared *next; // in the session's list
     TSI_VEC(struct input) inputs;
-    struct tsi_map input_numbers; // by the ids of their nodes
+    struct tsi_map input_numbers; // by their serials
+    struct tsi_map seeds; // the last values of the inputs that are seeds of sources, likewise
     int count;
     struct result *results;
     struct tsi_future_output *outputs;
     struct tsi_plan_target *targets;
+    struct tess_array **planned; // the results with those seeds, while there is a plan
+    bool uses_planned;
 
     struct tsi_plan plan; // without a program unless the last run has left it
     TSI_VEC(struct leaf) leaves;
@@ -64,6 +70,8 @@ free_memory(struct tess_prepared *prepared)
     tsi_vec_fini(&prepared->leaves);
     tsi_vec_fini(&prepared->inputs);
     tsi_map_fini(&prepared->input_numbers);
+    tsi_map_fini(&prepared->seeds);
+    tsi_free(prepared->planned);
     tsi_free(prepared->targets);
     tsi_free(prepared->outputs);
     tsi_free(prepared->results);
@@ -87,6 +95,10 @@ forget_plan(struct tess_prepared *prepared)
     while (prepared->leaves.count > 0) {
         tsi_owner_leave(tsi_vec_pop(&prepared->leaves).node);
     }
+    for (int i = 0; i < prepared->count && prepared->uses_planned; i++) {
+        tsi_owner_leave(prepared->planned[i]);
+    }
+    prepared->uses_planned = false;
 }
 
 void
@@ -113,17 +125,34 @@ struct search {
     bool has_memory;
 };
 
+// `node` may be NULL. Returns false when memory is out.
+static bool
+add_input(struct tess_prepared *prepared, uint64_t serial, struct tess_array *node)
+{
+    const uint64_t *number = tsi_map_get(&prepared->input_numbers, serial);
+    if (number == NULL) {
+        const struct input input = {.serial = serial, .node = node};
+        return tsi_map_put(&prepared->input_numbers, serial, prepared->inputs.count) &&
+               tsi_vec_push(&prepared->inputs, input);
+    }
+    if (node != NULL) {
+        prepared->inputs.items[*number].node = node;
+    }
+    return true;
+}
+
 static bool
 note_placeholder(void *context, const struct tess_array *node)
 {
     struct search *search = context;
-    if (node->needs_binding && node->kind == TSI_NODE_MEMORY) {
-        const struct input input = {.node = (struct tess_array *)(uintptr_t)node};
-        struct tess_prepared *prepared = search->prepared;
+    struct tess_prepared *prepared = search->prepared;
+    if (search->has_memory && node->needs_binding && node->kind == TSI_NODE_MEMORY) {
         search->has_memory =
-            search->has_memory &&
-            tsi_map_put(&prepared->input_numbers, node->id, prepared->inputs.count) &&
-            tsi_vec_push(&prepared->inputs, input);
+            add_input(prepared, node->serial, (struct tess_array *)(uintptr_t)node);
+    }
+    if (search->has_memory && node->needs_binding && node->kind == TSI_NODE_SOURCE) {
+        search->has_memory = add_input(prepared, node->source.seed_input, NULL) &&
+                             tsi_map_put(&prepared->seeds, node->source.seed_input, 0);
     }
     return node->needs_binding;
 }
@@ -139,9 +168,11 @@ new_prepared(struct tess_array *const *results, int count)
     prepared->results = tsi_calloc((size_t)count, sizeof *prepared->results);
     prepared->outputs = tsi_calloc((size_t)count, sizeof *prepared->outputs);
     prepared->targets = tsi_calloc((size_t)count, sizeof *prepared->targets);
+    prepared->planned = tsi_calloc((size_t)count, sizeof *prepared->planned);
     struct search search = {prepared, true};
     if (prepared->results == NULL || prepared->outputs == NULL || prepared->targets == NULL ||
-        !tsi_walk_pruned(results, count, note_placeholder, &search) || !search.has_memory) {
+        prepared->planned == NULL || !tsi_walk_pruned(results, count, note_placeholder, &search) ||
+        !search.has_memory) {
         free_memory(prepared);
         return NULL;
     }
@@ -283,7 +314,7 @@ tess_prepared_bind_input_typed(tess_prepared *prepared, tess_array *placeholder,
                                   TESS_BUFFER_FITS(dtype, placeholder->dtype)};
     status = check_buffer(prepared->session, "bind_input", &need,
                           &(struct buffer){data, bytes, dtype, shape});
-    const uint64_t *number = tsi_map_get(&prepared->input_numbers, memory->id);
+    const uint64_t *number = tsi_map_get(&prepared->input_numbers, memory->serial);
     if (number != NULL) {
         prepared->inputs.items[*number].data = data;
         prepared->inputs.items[*number].is_bound = status == TESS_OK;
@@ -374,8 +405,13 @@ check_bound(const struct tess_prepared *prepared)
 {
     char text[64];
     for (size_t i = 0; i < prepared->inputs.count; i++) {
-        if (!prepared->inputs.items[i].is_bound) {
-            return fail_unbound(prepared->inputs.items[i].node);
+        const struct input *input = &prepared->inputs.items[i];
+        if (!input->is_bound && tsi_map_get(&prepared->seeds, input->serial) != NULL) {
+            return tsi_compute_fail(prepared->session, TESS_EINVAL, "prepared_run",
+                                    "no variable is bound to the placeholder of a seed");
+        }
+        if (!input->is_bound) {
+            return fail_unbound(input->node);
         }
     }
     for (int i = 0; i < prepared->count; i++) {
@@ -394,11 +430,33 @@ is_part_of_placeholder(const struct tess_array *node)
 }
 
 static void
-point_to_buffers(const struct tess_prepared *prepared)
+read_seeds(struct tess_prepared *prepared)
+{
+    for (size_t i = 0; i < prepared->inputs.count && prepared->seeds.count > 0; i++) {
+        const struct input *input = &prepared->inputs.items[i];
+        uint64_t *seed = tsi_map_get(&prepared->seeds, input->serial);
+        if (seed != NULL && memcmp(seed, input->data, sizeof *seed) != 0) {
+            memcpy(seed, input->data, sizeof *seed);
+            forget_plan(prepared);
+        }
+    }
+}
+
+static void
+set_input_data(const struct tess_prepared *prepared, bool is_running)
 {
     for (size_t i = 0; i < prepared->inputs.count; i++) {
-        prepared->inputs.items[i].node->memory.data = prepared->inputs.items[i].data;
+        const struct input *input = &prepared->inputs.items[i];
+        if (input->node != NULL) {
+            input->node->memory.data = is_running ? input->data : NULL;
+        }
     }
+}
+
+static void
+point_to_buffers(const struct tess_prepared *prepared)
+{
+    set_input_data(prepared, true);
     for (size_t i = 0; i < prepared->leaves.count; i++) {
         const struct leaf *leaf = &prepared->leaves.items[i];
         if (is_part_of_placeholder(leaf->node)) {
@@ -447,8 +505,19 @@ plan_anew(struct tess_prepared *prepared, struct tess_future **future)
 {
     forget_plan(prepared);
     for (int i = 0; i < prepared->count; i++) {
+        prepared->planned[i] = prepared->results[i].array;
+    }
+    if (prepared->seeds.count > 0) {
+        prepared->uses_planned = tsi_substitute_seeds(prepared->planned, prepared->count,
+                                                      &prepared->seeds, prepared->planned);
+        if (!prepared->uses_planned) {
+            return tsi_compute_fail(prepared->session, TESS_ENOMEM, "prepared_run",
+                                    "out of memory");
+        }
+    }
+    for (int i = 0; i < prepared->count; i++) {
         prepared->targets[i] = (struct tsi_plan_target){
-            .array = tsi_compute_without_last_rechunk(prepared->results[i].array),
+            .array = tsi_compute_without_last_rechunk(prepared->planned[i]),
             .mode = TSI_TARGET_DELIVER};
     }
     const tess_status status = tsi_compute_plan("prepared_run", TSI_PURPOSE_PREPARED,
@@ -496,6 +565,7 @@ tess_status(tess_prepared_run)(tess_prepared *prepared)
     if (status != TESS_OK) {
         return status;
     }
+    read_seeds(prepared);
     point_to_buffers(prepared);
     status =
         is_plan_current(prepared) ? lend_plan(prepared, &future) : plan_anew(prepared, &future);
@@ -508,8 +578,6 @@ tess_status(tess_prepared_run)(tess_prepared *prepared)
     if (prepared->plan.program == NULL) {
         forget_plan(prepared);
     }
-    for (size_t i = 0; i < prepared->inputs.count; i++) {
-        prepared->inputs.items[i].node->memory.data = NULL;
-    }
+    set_input_data(prepared, false);
     return status;
 }

@@ -134,6 +134,7 @@ struct tsi_remote {
     bool has_private_worker; // one has joined that does not share its memory
     uint64_t expected_bytes; // in place of the next while it is 0
     uint64_t worker_bytes;   // the least that chunks may take at a worker; 0: none was there
+    bool is_gone;            // `lost`, for the session's thread
     bool knows_workers;      // that were there when this process joined
     TSI_VEC(struct tsi_remote_disk) disks; // sorted by id
 
@@ -181,6 +182,9 @@ struct tsi_remote {
 };
 
 void *tsi_remote_thread(void *argument);
+
+// Tells the session's thread whether the scheduler is lost.
+void tsi_remote_set_lost(struct tsi_remote *remote, bool is_lost);
 
 // remote_link.c
 

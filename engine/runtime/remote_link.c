@@ -173,7 +173,7 @@ tsi_remote_return(struct tsi_remote *remote)
 {
     if (remote->lost) {
         leave(remote, remote->connect_timeout_ns);
-        remote->lost = false;
+        tsi_remote_set_lost(remote, false);
         remote->next_try_ns = 0;
     }
 }

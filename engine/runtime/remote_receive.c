@@ -143,7 +143,7 @@ tsi_remote_lose(struct tsi_remote *remote, const char *why, bool spares_new)
     if (remote->lost) {
         return;
     }
-    remote->lost = true;
+    tsi_remote_set_lost(remote, true);
     tsi_remote_lose_kept(remote);
     if (remote->parted_ns == 0) {
         snprintf(remote->parted_why, sizeof remote->parted_why, "%s", why);
@@ -270,6 +270,7 @@ take_news(struct tsi_remote *remote, const struct tsi_peer_news *news)
     pthread_mutex_lock(&remote->lock);
     tsi_remote_note_disk(remote, news);
     count_workers(remote);
+    pthread_cond_broadcast(&remote->settled_cond);
     if (news->is_there && news->threads > 0) {
         remote->has_far_worker = remote->has_far_worker || strcmp(news->host, remote->host) != 0;
         remote->has_private_worker = remote->has_private_worker || !news->shares_memory;

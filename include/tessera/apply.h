@@ -39,6 +39,26 @@ typedef struct tess_apply {
     tess_array *tied;       // an array that is not read, but lives as long as the results
 } tess_apply;
 
+// Returns a name for `function` of tess_apply, under which `run` is called with `user` as the
+// `user` of its task. Nothing is registered globally, and the name is valid until the session is
+// closed.
+//
+//     tess_apply apply = {.function = tess_session_function(session, scale, &factor)};
+//
+// Treat what `user` points to like the memory of tess_from_memory(): it must stay unchanged while
+// the results may still be computed. If you change it, call this function again.
+//
+// Only an embedded session can run such a function. On a cluster, applying it fails with
+// TESS_EINVAL; use a module there (see function.h). Returns NULL, which fails likewise, if an
+// argument other than `user` is NULL, the session has failed, or memory runs out.
+TESS_API const char *tess_session_function(tess_session *session,
+                                           tess_status (*run)(tess_task *task), void *user);
+
+// Implements the tess_session_function() macro of C++, whose `guard` catches exceptions.
+TESS_API const char *tess_session_function_guarded(tess_session *session,
+                                                   tess_status (*run)(tess_task *task), void *user,
+                                                   tess_function_guard *guard);
+
 // Applies an element-wise function. The inputs are broadcast and chunked identically, so all blocks
 // of a task have the same sizes.
 TESS_API tess_array *tess_map_elements(const tess_apply *apply, tess_array *const *inputs,
@@ -88,6 +108,11 @@ typedef struct tess_halo {
 // shape and chunks, as in tess_map_blocks().
 TESS_API tess_array *tess_map_overlap(const tess_apply *apply, tess_array *const *inputs, int count,
                                       const tess_halo *halos);
+
+// Applies a function like tess_map_overlap(), with other halos for each input. `halos[i]` has one
+// entry per axis of the broadcast inputs, or is NULL if input i needs no halo.
+TESS_API tess_array *tess_map_overlap_each(const tess_apply *apply, tess_array *const *inputs,
+                                           int count, const tess_halo *const *halos);
 
 // Applies a function over core dimensions, given a NumPy generalized ufunc signature such as
 // `(i,j),(j)->(i),()`.
@@ -190,11 +215,15 @@ TESS_API void tess_session_attempts(tess_session *session, tess_choose_attempts 
 
 TESS_END
 
+#ifdef __cplusplus
+#define tess_session_function(...) tess_session_function_guarded(__VA_ARGS__, TESS_FUNCTION_GUARD)
+#endif
 #define tess_map_elements(...) TESS_SITED_ARRAY((tess_map_elements)(__VA_ARGS__))
 #define tess_map_blocks(...) TESS_SITED_ARRAY((tess_map_blocks)(__VA_ARGS__))
 #define tess_from_function(...) TESS_SITED_ARRAY((tess_from_function)(__VA_ARGS__))
 #define tess_from_slices(...) TESS_SITED_ARRAY((tess_from_slices)(__VA_ARGS__))
 #define tess_map_overlap(...) TESS_SITED_ARRAY((tess_map_overlap)(__VA_ARGS__))
+#define tess_map_overlap_each(...) TESS_SITED_ARRAY((tess_map_overlap_each)(__VA_ARGS__))
 #define tess_apply_gufunc(...) TESS_SITED_ARRAY((tess_apply_gufunc)(__VA_ARGS__))
 #define tess_apply_gufunc_with(...) TESS_SITED_ARRAY((tess_apply_gufunc_with)(__VA_ARGS__))
 #define tess_gufunc_layout(...) TESS_SITED_ARRAY((tess_gufunc_layout)(__VA_ARGS__))

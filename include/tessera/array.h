@@ -40,10 +40,10 @@ TESS_API void tess_array_free(tess_array *x);
 //
 //     for (;;) {
 //         tess_scope_begin(session);
-//         tess_array *next = tess_multiply(tess_add(state, input), tess_scalar(session, 0.5));
+//         tess_array *next = tess_multiply(tess_add(state, input), 0.5);
 //         tess_persist(next);
 //         tess_scope_keep(next);
-//         tess_scope_end(session); // frees the sum and the scalar
+//         tess_scope_end(session); // frees the sum
 //         tess_array_free(state);
 //         state = next;
 //     }
@@ -104,6 +104,11 @@ TESS_API int64_t tess_array_count(const tess_array *x);
 
 // Returns the number of bytes that tess_compute() writes for `x`.
 TESS_API size_t tess_array_bytes(const tess_array *x);
+
+// Returns the chunks of `x`, for creating or rechunking another array of its shape. The lists of
+// irregular axes stay valid as long as `x`. If `x` has failed or memory runs out, the result is
+// invalid and every function rejects it.
+TESS_API tess_chunks tess_array_chunks(const tess_array *x);
 
 // Returns the number of chunks along `axis`, or 0 if there is no such axis.
 TESS_API int64_t tess_array_chunk_count(const tess_array *x, int axis);

@@ -16,6 +16,7 @@
 
 #include "tessera/array.h"
 #include "tessera/buffer.h"
+#include "tessera/operand.h"
 
 TESS_BEGIN
 
@@ -34,6 +35,17 @@ TESS_API tess_array *tess_full(tess_session *session, tess_shape shape, tess_chu
 // Returns an array filled with the integer `value`, converted to `dtype` as by tess_cast().
 TESS_API tess_array *tess_full_int(tess_session *session, tess_shape shape, tess_chunks chunks,
                                    tess_dtype dtype, int64_t value);
+
+// Returns an array of zeros with the shape, chunks and dtype of `x`, whose elements are not read.
+TESS_API tess_array *tess_zeros_like(tess_array *x);
+
+// Returns an array of ones, like tess_zeros_like().
+TESS_API tess_array *tess_ones_like(tess_array *x);
+
+// Returns an array like tess_zeros_like(), filled with `value`. That is a number, or an array that
+// can be broadcast to the shape of `x`, and is converted to its dtype. Fails with TESS_EOVERFLOW
+// for an integer number that an integer dtype cannot hold.
+TESS_API tess_array *tess_full_like(tess_array *x, tess_array *value);
 
 // Returns a weak floating-point scalar: a value without axes that adopts the dtype of the array
 // that it is combined with. See dtype.h for the rules.
@@ -124,6 +136,9 @@ TESS_END
 #define tess_ones(...) TESS_SITED_ARRAY((tess_ones)(__VA_ARGS__))
 #define tess_full(...) TESS_SITED_ARRAY((tess_full)(__VA_ARGS__))
 #define tess_full_int(...) TESS_SITED_ARRAY((tess_full_int)(__VA_ARGS__))
+#define tess_zeros_like(...) TESS_SITED_ARRAY((tess_zeros_like)(__VA_ARGS__))
+#define tess_ones_like(...) TESS_SITED_ARRAY((tess_ones_like)(__VA_ARGS__))
+#define tess_full_like(...) TESS_SITED_ARRAY((tess_full_like)(TESS_ARGS_2(_, OPERAND, __VA_ARGS__)))
 #define tess_scalar(...) TESS_SITED_ARRAY((tess_scalar)(TESS_ARGS_2(_, EXACT, __VA_ARGS__)))
 #define tess_scalar_int(...) TESS_SITED_ARRAY((tess_scalar_int)(__VA_ARGS__))
 #define tess_arange(...) TESS_SITED_ARRAY((tess_arange)(__VA_ARGS__))

@@ -15,6 +15,7 @@
 #include <stdbool.h>
 
 #include "tessera/array.h"
+#include "tessera/operand.h"
 
 TESS_BEGIN
 
@@ -97,12 +98,13 @@ TESS_END
 #define tess_fabs(...) TESS_SITED_ARRAY((tess_fabs)(__VA_ARGS__))
 #define tess_rint(...) TESS_SITED_ARRAY((tess_rint)(__VA_ARGS__))
 #define tess_around(...) TESS_SITED_ARRAY((tess_around)(__VA_ARGS__))
-#define tess_float_power(...) TESS_SITED_ARRAY((tess_float_power)(__VA_ARGS__))
+#define tess_float_power(...) TESS_SITED_ARRAY((tess_float_power)(TESS_OPERANDS(__VA_ARGS__)))
 #define tess_spacing(...) TESS_SITED_ARRAY((tess_spacing)(__VA_ARGS__))
-#define tess_divmod(...) TESS_SITED_STATUS((tess_divmod)(__VA_ARGS__))
+#define tess_divmod(...)                                                                           \
+    TESS_SITED_STATUS((tess_divmod)(TESS_ARGS_4(OPERAND, OPERAND, _, _, __VA_ARGS__)))
 #define tess_modf(...) TESS_SITED_STATUS((tess_modf)(__VA_ARGS__))
 #define tess_frexp(...) TESS_SITED_STATUS((tess_frexp)(__VA_ARGS__))
-#define tess_ldexp(...) TESS_SITED_ARRAY((tess_ldexp)(__VA_ARGS__))
+#define tess_ldexp(...) TESS_SITED_ARRAY((tess_ldexp)(TESS_OPERANDS(__VA_ARGS__)))
 #define tess_bitwise_count(...) TESS_SITED_ARRAY((tess_bitwise_count)(__VA_ARGS__))
 #define tess_isposinf(...) TESS_SITED_ARRAY((tess_isposinf)(__VA_ARGS__))
 #define tess_isneginf(...) TESS_SITED_ARRAY((tess_isneginf)(__VA_ARGS__))
@@ -110,8 +112,8 @@ TESS_END
 #define tess_iscomplex(...) TESS_SITED_ARRAY((tess_iscomplex)(__VA_ARGS__))
 #define tess_nan_to_num(...) TESS_SITED_ARRAY((tess_nan_to_num)(__VA_ARGS__))
 #define tess_isclose(...)                                                                          \
-    TESS_SITED_ARRAY((tess_isclose)(TESS_ARGS_5(_, _, REAL, REAL, _, __VA_ARGS__)))
+    TESS_SITED_ARRAY((tess_isclose)(TESS_ARGS_5(OPERAND, OPERAND, REAL, REAL, _, __VA_ARGS__)))
 #define tess_allclose(...)                                                                         \
-    TESS_SITED_ARRAY((tess_allclose)(TESS_ARGS_5(_, _, REAL, REAL, _, __VA_ARGS__)))
+    TESS_SITED_ARRAY((tess_allclose)(TESS_ARGS_5(OPERAND, OPERAND, REAL, REAL, _, __VA_ARGS__)))
 
 #endif

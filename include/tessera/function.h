@@ -4,7 +4,8 @@
 //
 // See apply.h for how to apply them to arrays. Functions are called by name, so no code is sent
 // over the network. A program that computes on its own threads registers the function, and workers
-// load it from a module (`tessera-worker --module libmine.so`).
+// load it from a module (`tessera-worker --module libmine.so`). In an embedded session,
+// tess_session_function() applies a function without registering it.
 //
 // Several threads may run a function concurrently, and a task may run twice. If the results depend
 // only on the inputs and arguments, they are bitwise identical for any number of workers. With

@@ -36,6 +36,12 @@ TESS_BEGIN
 TESS_API tess_array *tess_placeholder(tess_session *session, tess_dtype dtype, tess_shape shape,
                                       const int64_t *strides, tess_chunks chunks);
 
+// Returns a uint64 placeholder without axes, which is the seed of the session's later random
+// arrays, until tess_random_seed() or this function is called again. Bind a variable to it, and
+// change that between runs to draw new numbers. A run draws what a session with that seed would.
+// Earlier random arrays keep their values, and the numbering of streams continues.
+TESS_API tess_array *tess_random_seed_placeholder(tess_session *session);
+
 // Prepares `count` arrays of one session to be computed together, and sets `*prepared`, which is
 // NULL after a failure. You may free the arrays afterwards. Fails with the status of a failed
 // array, or with TESS_ESESSION, TESS_EINVAL or TESS_ENOMEM.
@@ -86,8 +92,9 @@ TESS_NODISCARD TESS_API tess_status tess_prepared_bind_output_typed(tess_prepare
 // docs/guide/simulations.md has the exception. Fails as that function does, or with TESS_EINVAL if
 // a placeholder or a result has no buffer. You may run it again after a failure.
 //
-// In an embedded session, a small computation is planned once and runs on the calling thread. A
-// large one uses all threads, and one on a cluster uses its workers.
+// In an embedded session, a small computation is planned once, or again when a seed has changed,
+// and runs on the calling thread. A large one uses all threads, and one on a cluster uses its
+// workers.
 TESS_NODISCARD TESS_API tess_status tess_prepared_run(tess_prepared *prepared);
 
 // Frees a prepared computation. Closing its session does so too. Accepts NULL.
@@ -96,6 +103,8 @@ TESS_API void tess_prepared_free(tess_prepared *prepared);
 TESS_END
 
 #define tess_placeholder(...) TESS_SITED_ARRAY((tess_placeholder)(__VA_ARGS__))
+#define tess_random_seed_placeholder(...)                                                          \
+    TESS_SITED_ARRAY((tess_random_seed_placeholder)(__VA_ARGS__))
 #define tess_prepare(...) TESS_SITED_STATUS((tess_prepare)(__VA_ARGS__))
 #define tess_prepared_bind_input(prepared, placeholder, data, bytes)                               \
     TESS_SITED_STATUS((tess_prepared_bind_input_typed)(prepared, placeholder, data, bytes,         \

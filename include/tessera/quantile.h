@@ -14,6 +14,7 @@
 #define TESSERA_QUANTILE_H
 
 #include "tessera/array.h"
+#include "tessera/operand.h"
 
 // How to estimate a quantile that lies between two elements. The methods are those of NumPy.
 typedef enum tess_quantile_method {
@@ -62,12 +63,12 @@ TESS_END
 #define tess_median(...) TESS_SITED_ARRAY((tess_median)(TESS_ARGS_2(_, AXES, __VA_ARGS__)))
 #define tess_nanmedian(...) TESS_SITED_ARRAY((tess_nanmedian)(TESS_ARGS_2(_, AXES, __VA_ARGS__)))
 #define tess_quantile(...)                                                                         \
-    TESS_SITED_ARRAY((tess_quantile)(TESS_ARGS_4(_, _, AXES, _, __VA_ARGS__)))
+    TESS_SITED_ARRAY((tess_quantile)(TESS_ARGS_4(_, OPERAND, AXES, _, __VA_ARGS__)))
 #define tess_nanquantile(...)                                                                      \
-    TESS_SITED_ARRAY((tess_nanquantile)(TESS_ARGS_4(_, _, AXES, _, __VA_ARGS__)))
+    TESS_SITED_ARRAY((tess_nanquantile)(TESS_ARGS_4(_, OPERAND, AXES, _, __VA_ARGS__)))
 #define tess_percentile(...)                                                                       \
-    TESS_SITED_ARRAY((tess_percentile)(TESS_ARGS_4(_, _, AXES, _, __VA_ARGS__)))
+    TESS_SITED_ARRAY((tess_percentile)(TESS_ARGS_4(_, OPERAND, AXES, _, __VA_ARGS__)))
 #define tess_nanpercentile(...)                                                                    \
-    TESS_SITED_ARRAY((tess_nanpercentile)(TESS_ARGS_4(_, _, AXES, _, __VA_ARGS__)))
+    TESS_SITED_ARRAY((tess_nanpercentile)(TESS_ARGS_4(_, OPERAND, AXES, _, __VA_ARGS__)))
 
 #endif

@@ -196,6 +196,16 @@ TESS_API const char *tess_session_error(const tess_session *session);
 // Returns TESS_OK if the session is usable, or otherwise the reason why it is not.
 TESS_API tess_status tess_session_status(const tess_session *session);
 
+// Waits until the cluster has at least `count` workers, like Dask's Client.wait_for_workers(). A
+// negative `timeout_ms` means no limit. Without this call, a computation starts with the first
+// worker, and its plan is made for the workers that have joined by then.
+//
+// Fails with TESS_ETIMEOUT if they do not join in time, and with TESS_ECONNECT if the scheduler is
+// lost. Fails with TESS_EINVAL if `count` is less than 1, or more than 1 in an embedded session,
+// which is its own only worker.
+TESS_NODISCARD TESS_API tess_status tess_session_wait_for_workers(tess_session *session, int count,
+                                                                  int64_t timeout_ms);
+
 // Passes all warnings of this process to `warn`, instead of printing them to standard error. NULL
 // restores the default. Once this function returns, the previous callback is no longer running.
 //
@@ -234,9 +244,16 @@ tess_site_leave_as(Result *result)
 }
 #define TESS_SITED(type, call) (tess_site_enter_call(TESS_HERE), tess_site_leave_as<type>(call))
 #else
-#define TESS_SITED(type, call) (tess_site_enter_call(TESS_HERE), (type *)tess_site_leave(call))
+// The mark has no effect as a constant. As a macro, it lets operand.h recognize these calls.
+enum { TESS_SITED_MARK };
+#define TESS_SITED_MARK() ~, ~
+#define TESS_SITED(type, call)                                                                     \
+    (tess_site_enter_call(TESS_HERE), (void)TESS_SITED_MARK, (type *)tess_site_leave(call))
 #endif
 #define TESS_SITED_ARRAY(call) TESS_SITED(tess_array, call)
 #define TESS_SITED_STATUS(call) (tess_site_enter_call(TESS_HERE), tess_site_leave_status(call))
+
+#define tess_session_wait_for_workers(...)                                                         \
+    TESS_SITED_STATUS((tess_session_wait_for_workers)(__VA_ARGS__))
 
 #endif

@@ -15,6 +15,7 @@
 #include <stdbool.h>
 
 #include "tessera/array.h"
+#include "tessera/operand.h"
 
 // The rank that equal elements get.
 typedef enum tess_rank_method {
@@ -81,7 +82,8 @@ TESS_END
 #define tess_argtopk(...) TESS_SITED_ARRAY((tess_argtopk)(TESS_ARGS_3(_, _, AXIS, __VA_ARGS__)))
 #define tess_rankdata(...)                                                                         \
     TESS_SITED_ARRAY((tess_rankdata)(TESS_ARGS_4(_, AXIS, _, _, __VA_ARGS__)))
-#define tess_searchsorted(...) TESS_SITED_ARRAY((tess_searchsorted)(__VA_ARGS__))
+#define tess_searchsorted(...)                                                                     \
+    TESS_SITED_ARRAY((tess_searchsorted)(TESS_ARGS_3(_, OPERAND, _, __VA_ARGS__)))
 #define tess_isin(...) TESS_SITED_ARRAY((tess_isin)(__VA_ARGS__))
 
 #endif

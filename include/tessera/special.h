@@ -13,6 +13,7 @@
 #define TESSERA_SPECIAL_H
 
 #include "tessera/array.h"
+#include "tessera/operand.h"
 
 TESS_BEGIN
 
@@ -100,14 +101,14 @@ TESS_END
 #define tess_gammaln(...) TESS_SITED_ARRAY((tess_gammaln)(__VA_ARGS__))
 #define tess_rgamma(...) TESS_SITED_ARRAY((tess_rgamma)(__VA_ARGS__))
 #define tess_digamma(...) TESS_SITED_ARRAY((tess_digamma)(__VA_ARGS__))
-#define tess_beta(...) TESS_SITED_ARRAY((tess_beta)(__VA_ARGS__))
-#define tess_betaln(...) TESS_SITED_ARRAY((tess_betaln)(__VA_ARGS__))
+#define tess_beta(...) TESS_SITED_ARRAY((tess_beta)(TESS_OPERANDS(__VA_ARGS__)))
+#define tess_betaln(...) TESS_SITED_ARRAY((tess_betaln)(TESS_OPERANDS(__VA_ARGS__)))
 #define tess_expit(...) TESS_SITED_ARRAY((tess_expit)(__VA_ARGS__))
 #define tess_logit(...) TESS_SITED_ARRAY((tess_logit)(__VA_ARGS__))
 #define tess_log_expit(...) TESS_SITED_ARRAY((tess_log_expit)(__VA_ARGS__))
 #define tess_softplus(...) TESS_SITED_ARRAY((tess_softplus)(__VA_ARGS__))
-#define tess_xlogy(...) TESS_SITED_ARRAY((tess_xlogy)(__VA_ARGS__))
-#define tess_xlog1py(...) TESS_SITED_ARRAY((tess_xlog1py)(__VA_ARGS__))
+#define tess_xlogy(...) TESS_SITED_ARRAY((tess_xlogy)(TESS_OPERANDS(__VA_ARGS__)))
+#define tess_xlog1py(...) TESS_SITED_ARRAY((tess_xlog1py)(TESS_OPERANDS(__VA_ARGS__)))
 #define tess_softmax(...) TESS_SITED_ARRAY((tess_softmax)(TESS_ARGS_2(_, AXES, __VA_ARGS__)))
 #define tess_log_softmax(...)                                                                      \
     TESS_SITED_ARRAY((tess_log_softmax)(TESS_ARGS_2(_, AXES, __VA_ARGS__)))

@@ -17,6 +17,7 @@
 #ifndef TESSERA_TAKE_H
 #define TESSERA_TAKE_H
 
+#include "tessera/operand.h"
 #include "tessera/shape.h"
 
 // Where tess_getitem() puts the broadcast axes of its index arrays in the result.
@@ -114,7 +115,7 @@ TESS_END
     TESS_SITED_ARRAY((tess_put_points)(TESS_ARGS_AXIS_LAST(5, __VA_ARGS__)))
 #define tess_put_along_axis(...)                                                                   \
     TESS_SITED_ARRAY((tess_put_along_axis)(TESS_ARGS_4(_, _, _, AXIS, __VA_ARGS__)))
-#define tess_assign(...) TESS_SITED_ARRAY((tess_assign)(__VA_ARGS__))
+#define tess_assign(...) TESS_SITED_ARRAY((tess_assign)(TESS_ARGS_3(_, _, OPERAND, __VA_ARGS__)))
 #define tess_insert(...) TESS_SITED_ARRAY((tess_insert)(TESS_ARGS_4(_, _, _, AXIS, __VA_ARGS__)))
 #define tess_delete(...) TESS_SITED_ARRAY((tess_delete)(TESS_ARGS_3(_, _, AXIS, __VA_ARGS__)))
 #define tess_ravel_multi_index(...) TESS_SITED_ARRAY((tess_ravel_multi_index)(__VA_ARGS__))

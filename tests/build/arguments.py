@@ -21,6 +21,7 @@ NO_AXES = {
     "enabled",
     "count",
     "pair_count",
+    "location_count",
     "path_count",
     "index",
     "ndim",
@@ -33,7 +34,7 @@ NO_AXES = {
     "steady_count",
 }
 # What macros call, after they have made the check.
-INNER = re.compile(r"tess_(number_\w+|\w+_typed)")
+INNER = re.compile(r"tess_(number_\w+|operand_\w+|as_\w+|\w+_typed)")
 
 HEAD = """
 extern float floats[4], cube[2][2][2][2];

@@ -5,6 +5,7 @@
 #include <cstdio>
 #include <cstdlib>
 #include <cstring>
+#include <sstream>
 
 #include "tessera.hpp"
 
@@ -250,6 +251,57 @@ exceptions_in_modules_are_errors(const tessera::array &x)
     EXPECT(throws(TESS_EINVAL, "from a module", [&] { y.compute<int>(); }));
 }
 
+static std::string
+text_of(const tessera::array &x)
+{
+    std::ostringstream out;
+    out << x;
+    return out.str();
+}
+
+static void
+c_functions_take_numbers(const tessera::array &x)
+{
+    const auto text = [&](tess_array *made) { return text_of({x.home(), made}); };
+    const size_t size = 4;
+    EXPECT(text(tess_multiply(x.get(), 0.5f)) == "[0.5 1.5 3. ]");
+    EXPECT(text(tess_subtract(size, tess_clip(x.get(), 0, 5L))) == "[ 3  1 -1]");
+    EXPECT(text(tess_add(x.get(), std::complex<float>(0, 2))) == "[1.+2.j 3.+2.j 6.+2.j]");
+    EXPECT(text(tess_where(tess_greater(x.get(), 2), true, false)) == "[False  True  True]");
+    EXPECT(tess_array_status(tess_add(x.get(), nullptr)) == TESS_EINVAL);
+    EXPECT(tess_array_status(tess_add(x.get(), NULL)) == TESS_EINVAL);
+}
+
+static void
+arrays_are_made_like_others(const tessera::array &x)
+{
+    EXPECT(text_of(zeros_like(x) - ones_like(x)) == "[-1 -1 -1]");
+    EXPECT(text_of(full_like(x, 2.5) + full_like(x, x[1])) == "[5 5 5]");
+    EXPECT(throws(TESS_EOVERFLOW, "full_like", [&] { full_like(x, 1L << 40); }));
+    EXPECT(x.home().make(tess_ones, x.shape(), x.chunks(), TESS_F32).chunks().step[0] == 2);
+    x.home().wait_for_workers(1);
+    EXPECT(throws(TESS_EINVAL, "only worker", [&] { x.home().wait_for_workers(2); }));
+}
+
+static void
+lambdas_are_functions_on_chunks(const tessera::array &x)
+{
+    const auto scaled = [&](int factor) {
+        tess_apply how = {};
+        how.function = x.home().function([factors = ints{factor}](tess_task *task) {
+            for (int64_t i = 0; i < task->results->count; i++) {
+                static_cast<int *>(task->results->data)[i] =
+                    factors.at(factors[0] < 0) * static_cast<const int *>(task->inputs->data)[i];
+            }
+            return TESS_OK;
+        });
+        tess_array *input = x.get();
+        return tessera::array(x.home(), tess_map_blocks(&how, &input, 1));
+    };
+    EXPECT((scaled(2) + scaled(10)).compute<int>() == ints{12, 36, 72});
+    EXPECT(throws(TESS_EINVAL, "exception", [&] { scaled(-1).compute<int>(); }));
+}
+
 int
 main()
 {
@@ -268,5 +320,8 @@ main()
     results_go_to_buffers_with_strides(x);
     exceptions_of_kernels_are_errors(x);
     exceptions_in_modules_are_errors(x);
+    c_functions_take_numbers(x);
+    arrays_are_made_like_others(x);
+    lambdas_are_functions_on_chunks(x);
     return failures > 0;
 }

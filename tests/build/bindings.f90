@@ -2,8 +2,29 @@
 !
 ! The module against Fortran's own arrays: operators, every structure that is passed, failures.
 
+module kernels
+    use tessera
+    implicit none
+contains
+    ! Returns factor * a(i + 1) + b(i), where the context is the factor.
+    integer(c_int) function shift_and_add(task) result(status) bind(c)
+        type(tess_task), intent(in) :: task
+        type(tess_box), pointer :: inputs(:), made
+        integer(c_int), pointer :: factor, a(:), b(:), sums(:)
+        call c_f_pointer(task%user, factor)
+        call c_f_pointer(task%inputs, inputs, [task%input_count])
+        call c_f_pointer(task%results, made)
+        call c_f_pointer(inputs(1)%data, a, [inputs(1)%count])
+        call c_f_pointer(inputs(2)%data, b, [inputs(2)%count])
+        call c_f_pointer(made%data, sums, [made%count])
+        sums = factor * a(2:) + b
+        status = TESS_OK
+    end function
+end module
+
 program bindings
     use tessera
+    use kernels
     implicit none
     integer, target :: a(3, 4)
     integer :: got(3, 4), turned(4, 3), row(2), i
@@ -52,6 +73,9 @@ program bindings
     call check_times()
     call check_prepared()
     call check_components()
+    call check_numbers()
+    call check_kernel()
+    call check_seed()
 
     call expect(tess_get(x, turned) == TESS_ESHAPE, "another shape")
     call expect(index(tess_text(tess_session_error(session)), "(4, 3)") > 0, "its message")
@@ -190,6 +214,56 @@ contains
         call expect(all(nint(aimag(ghosts(2:4, 5:2:-1))) == 2 * a) .and. nint(real(sum(ghosts))) == sum(a), &
                     "a bound section")
         call expect(all(nint(p%x) == -1) .and. all(nint(p%charge) == -2), "the other components")
+        call tess_prepared_free(prepared)
+    end subroutine
+
+    subroutine check_numbers()
+        procedure(tess_add), pointer :: binary
+        type(c_ptr) :: text
+        type(tess_array) :: y
+        binary => tess_maximum
+        y = tess_where(x > 6.5, tess_clip(x, 0, 10_c_int64_t), tess_maximum(3d0, x))
+        call expect(tess_get(binary(y, tess_full_like(x, 4)) * 2.0, got) == TESS_OK, "get")
+        call expect(all(got == 2 * min(max(a, 4), 10)), "numbers")
+        call expect(tess_array_status(tess_add(tess_cast(x, TESS_I8), 300)) == TESS_EOVERFLOW, "300")
+        y = tess_ones(session, tess_array_shape(x), tess_array_chunks(x), TESS_I32)
+        call expect(tess_array_chunks_total(y) == 4, "the chunks of an array")
+        call expect(tess_format(tess_sum(x + y + tess_zeros_like(x), tess_axis(1)), text) == TESS_OK, "format")
+        call expect(tess_text(text) == "[26 30 34]", "its text")
+        call expect(tess_print(x) == TESS_OK, "print")
+        call expect(tess_session_wait_for_workers(session, 1, 0_c_int64_t) == TESS_OK, "workers")
+    end subroutine
+
+    subroutine check_kernel()
+        integer(c_int), target :: factor = 10
+        type(tess_halo), target :: halo = tess_halo(after=1, boundary=TESS_BOUNDARY_PERIODIC)
+        type(tess_apply) :: apply
+        type(tess_array) :: y
+        integer :: sums(5)
+        apply%function = tess_session_function(session, c_funloc(shift_and_add), c_loc(factor))
+        y = tess_from_copy(session, [1, 2, 3, 4, 5], tess_chunks([2]))
+        call expect(tess_get(tess_map_overlap_each(apply, [y, y], 2, [c_loc(halo), c_null_ptr]), sums) == TESS_OK, "get")
+        call expect(all(sums == [21, 32, 43, 54, 15]), "a kernel with a context and halos")
+    end subroutine
+
+    subroutine check_seed()
+        integer(c_int64_t), target :: seed
+        real(c_double), target :: drawn(3)
+        real(c_double) :: wanted(3)
+        type(tess_array) :: input
+        type(tess_prepared) :: prepared
+        call tess_random_seed(session, 0_c_int64_t, 0)
+        input = tess_random_seed_placeholder(session)
+        call expect(tess_prepare([tess_random_uniform(session, tess_shape([3]), TESS_CHUNKS_AUTO, 0d0, 1d0)], &
+                                 prepared) == TESS_OK, "prepare")
+        call expect(tess_bind(prepared, input, seed) == TESS_OK, "bind")
+        call expect(tess_bind(prepared, 0, drawn) == TESS_OK, "bind")
+        seed = 42
+        call expect(tess_prepared_run(prepared) == TESS_OK, "run")
+        call tess_random_seed(session, seed, 0)
+        call expect(tess_get(tess_random_uniform(session, tess_shape([3]), TESS_CHUNKS_AUTO, 0d0, 1d0), wanted) &
+                    == TESS_OK, "get")
+        call expect(all(abs(drawn - wanted) <= 0), "a seed")
         call tess_prepared_free(prepared)
     end subroutine
 

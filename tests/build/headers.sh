@@ -1,7 +1,8 @@
 #!/bin/sh
 # SPDX-License-Identifier: Apache-2.0
 #
-# Every public header compiles alone, as C11 and as C++17, without a warning:
+# Every public header compiles alone, as C11 and as C++17, and tessera.h also in the newest
+# standards, without a warning:
 #
 #   headers.sh C-COMPILER
 
@@ -35,6 +36,12 @@ for header in "$include"/tessera.h "$include"/tessera/*.h; do
             failures=$((failures + 1))
         fi
     done
+done
+
+for language in "$cc -x c -std=c2x" "$cxx -x c++ -std=c++2b"; do
+    # shellcheck disable=SC2086
+    printf '#include "tessera.h"\ntess_array *f(tess_array *x) { return tess_add(x, true); }\n' |
+        $language $strict - || failures=$((failures + 1))
 done
 
 # DLPack's own header, if it is installed, may come before or after Tessera's.

@@ -10,6 +10,7 @@ import numpy as np
 
 LIBRARY = ctypes.CDLL(pathlib.Path(os.environ["TESSERA_BIN"]).parent / "lib" / "libtessera.so")
 DTYPES = ["V", "?", "i1", "i2", "i4", "i8", "u1", "u2", "u4", "u8", "f4", "f8"]
+DTYPES += ["V"] * (32 - len(DTYPES)) + ["c8", "c16", "f2"]
 
 
 class Shape(ctypes.Structure):

@@ -9,6 +9,7 @@
 #include <string.h>
 
 #include "engine/base/memory.h"
+#include "engine/function/unnamed.h"
 #include "engine/graph/calls/call_words.h"
 #include "engine/graph/dtypes/cast.h"
 #include "engine/graph/dtypes/complex.h"
@@ -132,6 +133,9 @@ bad_function(struct tess_session *session, const struct tsi_call *call)
         return tsi_node_fail(session, TESS_EINVAL, call->name,
                              "the name of a function must be one line of 1 to %d bytes",
                              TESS_FUNCTION_NAME_MAX - 1);
+    }
+    if (!session->is_local && tsi_unnamed_is_name(call->function)) {
+        return tsi_node_fail(session, TESS_EINVAL, call->name, TSI_UNNAMED_ADVICE);
     }
     if (!is_list(arguments->integers, arguments->integer_count) ||
         !is_list(arguments->reals, arguments->real_count) ||

@@ -1,7 +1,9 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// Finds the results of functions in expressions, and makes the same expressions of other arrays.
-// Persisted nodes are leaves for both.
+// Finds the results of functions in expressions, and makes the same expressions of other arrays or
+// seeds. Persisted nodes are leaves for both.
+
+#include "engine/graph/copies/substitute.h"
 
 #include <string.h>
 
@@ -139,4 +141,38 @@ tess_substitute(tess_array *const *arrays, int count, tess_array *const *pairs, 
     tsi_order_fini(&order);
     tsi_map_fini(&substitutes);
     return status;
+}
+
+static bool
+fix_seed(struct tsi_map *substitutes, const struct tess_array *node, const struct tsi_map *seeds)
+{
+    if (node->kind != TSI_NODE_SOURCE || node->source.seed_input == 0) {
+        return true;
+    }
+    struct tess_array draft = *node;
+    draft.source.params.seed = *tsi_map_get(seeds, node->source.seed_input);
+    draft.source.seed_input = 0;
+    return note(substitutes, node, tsi_node_make_for(node, &draft));
+}
+
+bool
+tsi_substitute_seeds(struct tess_array *const *arrays, int count, const struct tsi_map *seeds,
+                     struct tess_array **results)
+{
+    struct tsi_map substitutes = {0};
+    struct tsi_order order = {0};
+    tsi_owner_begin(arrays[0]->session);
+    bool has_memory = tsi_order_list(&order, arrays, count);
+    for (size_t i = 0; has_memory && i < order.entries.count; i++) {
+        struct tess_array *node = order.entries.items[i].array;
+        has_memory = fix_seed(&substitutes, node, seeds) && rebuild(&substitutes, node);
+    }
+    for (int i = 0; has_memory && i < count; i++) {
+        results[i] = substitute_of(&substitutes, arrays[i]);
+        tsi_owner_use(results[i]);
+    }
+    tsi_owner_sweep(arrays[0]->session);
+    tsi_order_fini(&order);
+    tsi_map_fini(&substitutes);
+    return has_memory;
 }

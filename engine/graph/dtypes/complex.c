@@ -5,6 +5,7 @@
 #include "engine/graph/dtypes/complex.h"
 
 #include "engine/graph/arguments/broadcast.h"
+#include "engine/graph/arguments/operand.h"
 #include "engine/graph/constructors/elementwise.h"
 #include "engine/graph/constructors/view.h"
 #include "engine/graph/dtypes/cast.h"
@@ -117,6 +118,9 @@ complex_of_parts(struct tess_array *const *parts)
 
 tess_array *(tess_complex)(tess_array *x, tess_array *y)
 {
+    if (tsi_operand_is_number(x) || tsi_operand_is_number(y)) {
+        return tsi_operand_call_2(tess_complex, x, y);
+    }
     struct tess_array *const parts[] = {x, y};
     struct tess_array *bad = tsi_node_bad(parts, 2, "complex");
     return tsi_owner_give(bad != NULL ? bad : complex_of_parts(parts));

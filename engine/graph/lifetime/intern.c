@@ -82,6 +82,7 @@ put_source(struct description *row, const struct tsi_node_source *source, int nd
     put(row, (uint64_t)source->params.ib);
     put(row, source->params.seed);
     put(row, source->params.stream);
+    put(row, source->seed_input);
 }
 
 static void

@@ -8,12 +8,27 @@
 #include <string.h>
 
 #include "engine/base/memory.h"
+#include "engine/function/unnamed.h"
 #include "engine/graph/arguments/broadcast.h"
 #include "engine/graph/arguments/chunks.h"
 
 // The time that a user's function is thought to take until it has run: so long that its tasks are
 // spread over all workers.
 #define UNKNOWN_COST_NS 10000000
+
+const char *
+tess_session_function_guarded(tess_session *session, tess_status (*run)(tess_task *task),
+                              void *user, tess_function_guard *guard)
+{
+    const bool is_valid = tess_session_status(session) == TESS_OK && run != NULL;
+    return is_valid ? tsi_unnamed_add(&session->functions, run, user, guard) : NULL;
+}
+
+const char *
+tess_session_function(tess_session *session, tess_status (*run)(tess_task *task), void *user)
+{
+    return tess_session_function_guarded(session, run, user, NULL);
+}
 
 static int
 count_results(const tess_apply *declared)

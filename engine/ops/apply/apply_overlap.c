@@ -36,27 +36,41 @@ widen_input(struct tsi_call_input *input, int axis, const tess_halo *halo)
     input->origin[axis] = halo->before;
 }
 
+// Returns a failed array or NULL.
 static tess_array *
-form_overlap(struct tsi_apply *apply, const void *context)
+add_halos(struct tsi_apply *apply, int input, const tess_halo *halos)
 {
-    const tess_halo *halos = context;
-    tess_array *bad = tsi_apply_elements(apply, NULL);
-    for (int a = 0; bad == NULL && a < apply->call.loop.ndim; a++) {
-        if (halos == NULL) {
-            return tsi_node_fail(apply->session, TESS_EINVAL, apply->call.name,
-                                 "the halos are NULL");
-        }
+    for (int a = 0; a < apply->call.loop.ndim; a++) {
         const tess_halo *halo = &halos[a];
         if (halo->before < 0 || halo->after < 0 || halo->before > HALO_MAX ||
             halo->after > HALO_MAX || (unsigned)halo->boundary > TESS_BOUNDARY_CONSTANT) {
             return tsi_node_fail(apply->session, TESS_EINVAL, apply->call.name,
                                  "axis %d: a halo of %" PRId64 " before and %" PRId64
-                                 " after, boundary %d",
-                                 a, halo->before, halo->after, (int)halo->boundary);
+                                 " after, boundary %d, for input %d",
+                                 a, halo->before, halo->after, (int)halo->boundary, input);
         }
-        for (int i = 0; i < apply->call.input_count; i++) {
-            widen_input(&apply->inputs[i], a, halo);
-        }
+        widen_input(&apply->inputs[input], a, halo);
+    }
+    return NULL;
+}
+
+// One of the two lists is NULL.
+struct halos {
+    const tess_halo *common;
+    const tess_halo *const *each;
+};
+
+static tess_array *
+form_overlap(struct tsi_apply *apply, const void *context)
+{
+    const struct halos *halos = context;
+    tess_array *bad = tsi_apply_elements(apply, NULL);
+    if (bad == NULL && apply->call.loop.ndim > 0 && halos->common == NULL && halos->each == NULL) {
+        return tsi_node_fail(apply->session, TESS_EINVAL, apply->call.name, "the halos are NULL");
+    }
+    for (int i = 0; bad == NULL && i < apply->call.input_count; i++) {
+        const tess_halo *own = halos->each != NULL ? halos->each[i] : halos->common;
+        bad = own != NULL ? add_halos(apply, i, own) : NULL;
     }
     return bad;
 }
@@ -64,5 +78,13 @@ form_overlap(struct tsi_apply *apply, const void *context)
 tess_array *(tess_map_overlap)(const tess_apply *apply, tess_array *const *inputs, int count,
                                const tess_halo *halos)
 {
-    return tsi_apply_make("map_overlap", apply, inputs, count, form_overlap, halos);
+    return tsi_apply_make("map_overlap", apply, inputs, count, form_overlap,
+                          &(struct halos){.common = halos});
+}
+
+tess_array *(tess_map_overlap_each)(const tess_apply *apply, tess_array *const *inputs, int count,
+                                    const tess_halo *const *halos)
+{
+    return tsi_apply_make("map_overlap", apply, inputs, count, form_overlap,
+                          &(struct halos){.each = halos});
 }

@@ -37,6 +37,22 @@ TSI_BUILD(ones, tess_shape shape, tess_chunks chunks, tess_dtype dtype)
     return tsi_build_full_int(builder, shape, chunks, dtype, 1);
 }
 
+TSI_BUILD(full_like, tess_array *x, tess_array *value)
+{
+    return tsi_array_rechunk(tsi_array_values(builder, value, x->dtype, tess_array_shape(x)),
+                             &x->grid);
+}
+
+TSI_BUILD(zeros_like, tess_array *x)
+{
+    return tsi_array_full(x, &x->grid, x->dtype, 0);
+}
+
+TSI_BUILD(ones_like, tess_array *x)
+{
+    return tsi_array_full(x, &x->grid, x->dtype, 1);
+}
+
 // A double holds integers only up to 2^53, so int64 and uint64 take theirs unconverted.
 TSI_BUILD(full_of, tess_shape shape, tess_chunks chunks, tess_dtype dtype, tess_number value)
 {

@@ -13,9 +13,8 @@ static tess_array *
 permute(struct tsi_drawing *drawing, int64_t count)
 {
     drawing->parameters.total = count;
-    const struct tsi_step step = {&tsi_draw_permuted_descriptor, &drawing->parameters,
-                                  .grid = &drawing->uniform->grid, .session = drawing->session};
-    return tsi_step_make(step, NULL, 0);
+    const struct tsi_step step = {&tsi_draw_permuted_descriptor, .grid = &drawing->uniform->grid};
+    return tsi_drawing_call(drawing, step, NULL, 0);
 }
 
 TSI_BUILD(random_permutation, int64_t count, tess_chunks chunks)

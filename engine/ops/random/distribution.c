@@ -103,9 +103,9 @@ call_kernel(struct tsi_drawing *drawing, const struct tsi_distribution_row *row,
             inputs[count++] = tsi_call_elements(tsi_array_rechunk(parameters[i], &result.grid));
         }
     }
-    const struct tsi_step step = {&tsi_draw_descriptor, &drawing->parameters, .dtype = result.dtype,
-                                  .grid = &result.grid, .session = drawing->session};
-    return tsi_step_make(step, inputs, count);
+    const struct tsi_step step = {&tsi_draw_descriptor, .dtype = result.dtype,
+                                  .grid = &result.grid};
+    return tsi_drawing_call(drawing, step, inputs, count);
 }
 
 static tess_array *

@@ -49,10 +49,10 @@ draw_vectors(struct tsi_builder *builder, const tess_shape *shape, const tess_ch
     tess_array *bad = find_grid(&drawing, chunks, input.array, &grid);
     drawing.parameters.distribution = (int)distribution;
     drawing.parameters.total = total;
-    const struct tsi_step step = {&tsi_draw_vectors_descriptor, &drawing.parameters, .grid = &grid,
+    const struct tsi_step step = {&tsi_draw_vectors_descriptor, .grid = &grid,
                                   .dtype = distribution == TSI_DISTRIBUTION_DIRICHLET ? TESS_F64
                                                                                       : TESS_I64};
-    return bad != NULL ? bad : tsi_step_make(step, &input, 1);
+    return bad != NULL ? bad : tsi_drawing_call(&drawing, step, &input, 1);
 }
 
 TSI_BUILD(random_multinomial, tess_shape shape, tess_chunks chunks, int64_t trials,

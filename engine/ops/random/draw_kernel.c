@@ -63,13 +63,27 @@ tsi_resources_draw_permuted(const tess_task *task)
     return (struct tsi_resources){.cost_ns = tsi_resources_draw(task).cost_ns};
 }
 
+static bool
+has_seed_input(const tess_task *task)
+{
+    const tess_box *last = task->input_count > 0 ? &task->inputs[task->input_count - 1] : NULL;
+    return last != NULL && last->dtype == TESS_U64 && last->count == 1;
+}
+
+static uint64_t
+seed_of(const tess_task *task)
+{
+    return has_seed_input(task) ? *(const uint64_t *)task->inputs[task->input_count - 1].data
+                                : (uint64_t)TSI_PARAMETERS(draw, task)->seed;
+}
+
 static struct tsi_supply *
 take_supply(tess_task *task)
 {
     const tsi_draw_parameters *draw = TSI_PARAMETERS(draw, task);
     struct tsi_supply *supply = task->take(task, sizeof *supply);
     if (supply != NULL) {
-        tsi_supply_init(supply, (uint64_t)draw->seed, (uint32_t)draw->stream);
+        tsi_supply_init(supply, seed_of(task), (uint32_t)draw->stream);
     }
     return supply;
 }
@@ -123,7 +137,7 @@ draw_parts(const void *context, struct tsi_part *part)
     struct tsi_supply *supply = part->workspace;
     struct parameters parameters = {0};
     (void)find_parameters(task, &parameters);
-    tsi_supply_init(supply, (uint64_t)draw->seed, (uint32_t)draw->stream);
+    tsi_supply_init(supply, seed_of(task), (uint32_t)draw->stream);
     do {
         struct span span = {.place = part->first};
         while (next_span(out, out->ndim, &span) && span.place < part->end) {
@@ -155,7 +169,8 @@ tsi_function_draw(tess_task *task)
         (out->dtype != TESS_F64 && out->dtype != TESS_I64) || !find_parameters(task, &parameters)) {
         return tsi_function_refuse(task);
     }
-    for (int64_t i = 0; i < out->count && (i == 0 || task->input_count > 0); i++) {
+    for (int64_t i = 0; i < out->count && (i == 0 || task->input_count > has_seed_input(task));
+         i++) {
         struct tsi_error error;
         read_parameters(i, &parameters);
         if (tsi_distribution_check(&tsi_distribution_rows[distribution], parameters.now, &error) !=
@@ -269,7 +284,7 @@ tsi_function_draw_permuted(tess_task *task)
     if (out->dtype != TESS_I64 || length > INT64_MAX) {
         return tsi_function_refuse(task);
     }
-    const struct cipher cipher = make_cipher((uint64_t)draw->seed, (uint32_t)draw->stream, length);
+    const struct cipher cipher = make_cipher(seed_of(task), (uint32_t)draw->stream, length);
     for (struct span span = {0}; next_span(out, out->ndim, &span);) {
         uint64_t *cells = (uint64_t *)out->data + span.place;
         for (int i = 0; i < span.count; i++) {

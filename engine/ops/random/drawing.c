@@ -35,9 +35,27 @@ tsi_drawing_normal(const struct tsi_drawing *drawing, const struct tsi_grid *gri
         .kind = TSI_NODE_SOURCE,
         .dtype = TESS_F64,
         .grid = *grid,
-        .source = {.source = TSI_SOURCE_NORMAL, .params = drawing->uniform->source.params},
+        .source = {.source = TSI_SOURCE_NORMAL,
+                   .params = drawing->uniform->source.params,
+                   .seed_input = drawing->uniform->source.seed_input},
     };
     draft.source.params.a = 0;
     tsi_create_steps(grid, 1, draft.source.step);
     return tsi_owner_give(tsi_node_make(drawing->session, &draft));
+}
+
+tess_array *
+tsi_drawing_call(const struct tsi_drawing *drawing, struct tsi_step step,
+                 const struct tsi_call_input *inputs, int count)
+{
+    struct tsi_call_input all[TSI_DISTRIBUTION_PARAMETERS_MAX + 1];
+    for (int i = 0; i < count; i++) {
+        all[i] = inputs[i];
+    }
+    if (drawing->session->seed_input != NULL) {
+        all[count++] = tsi_call_whole(drawing->session->seed_input);
+    }
+    step.parameters = &drawing->parameters;
+    step.session = drawing->session;
+    return tsi_step_make(step, all, count);
 }

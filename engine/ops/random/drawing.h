@@ -23,4 +23,9 @@ bool tsi_drawing_init(struct tsi_drawing *drawing, struct tsi_builder *builder,
 // Standard normal variates of the drawing's stream on `grid`.
 tess_array *tsi_drawing_normal(const struct tsi_drawing *drawing, const struct tsi_grid *grid);
 
+// Makes a step of a primitive that has the drawing's parameters. If the seed is a placeholder, that
+// follows the inputs.
+tess_array *tsi_drawing_call(const struct tsi_drawing *drawing, struct tsi_step step,
+                             const struct tsi_call_input *inputs, int count);
+
 #endif

@@ -7,7 +7,31 @@
 #include <math.h>
 
 #include "engine/base/text.h"
+#include "engine/graph/lifetime/owner.h"
 #include "engine/ops/builder.h"
+
+// `placeholder` may be NULL.
+static void
+set_seed_input(tess_session *session, tess_array *placeholder)
+{
+    if (placeholder != NULL) {
+        tsi_owner_hold(placeholder);
+    }
+    if (session->seed_input != NULL) {
+        tsi_owner_unhold(session->seed_input);
+    }
+    session->seed_input = placeholder;
+}
+
+tess_array *(tess_random_seed_placeholder)(tess_session *session)
+{
+    tess_array *seed =
+        tess_placeholder(session, TESS_U64, TESS_SCALAR_SHAPE, NULL, TESS_CHUNKS_NONE);
+    if (seed->status == TESS_OK) {
+        set_seed_input(session, seed);
+    }
+    return seed;
+}
 
 void
 tess_random_seed(tess_session *session, uint64_t seed, uint32_t stream)
@@ -16,6 +40,7 @@ tess_random_seed(tess_session *session, uint64_t seed, uint32_t stream)
     if (session != NULL && session->status == TESS_OK) {
         session->options.seed = seed;
         session->next_stream = stream;
+        set_seed_input(session, NULL);
     }
 }
 
@@ -29,10 +54,14 @@ draw(struct tsi_builder *builder, tess_shape shape, tess_chunks chunks, tess_dty
     }
     params.seed = builder->session->options.seed;
     params.stream = builder->stream;
-    return tsi_array_create(builder, shape, chunks,
-                            (struct tess_array){.kind = TSI_NODE_SOURCE,
-                                                .dtype = dtype,
-                                                .source = {.source = source, .params = params}});
+    const tess_array *seed = builder->session->seed_input;
+    return tsi_array_create(
+        builder, shape, chunks,
+        (struct tess_array){.kind = TSI_NODE_SOURCE,
+                            .dtype = dtype,
+                            .source = {.source = source,
+                                       .params = params,
+                                       .seed_input = seed != NULL ? seed->serial : 0}});
 }
 
 // Fails with a message that begins with the shape, which may be invalid.
