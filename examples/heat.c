@@ -25,25 +25,25 @@ initial_plate(tess_session *session, int64_t size)
     const tess_index middle = TESS_RANGE(size / 4, size - size / 4, 1);
     tess_array *cold =
         tess_zeros(session, TESS_SHAPE(size, size), TESS_CHUNKS(CHUNK, CHUNK), TESS_F64);
-    return tess_assign(cold, TESS_INDEX(middle, middle), tess_scalar(session, 100.0));
+    return tess_assign(cold, TESS_INDEX(middle, middle), 100.0);
 }
 
 // In NumPy's terms: u + RATE * (p[:-2, 1:-1] + p[2:, 1:-1] + p[1:-1, :-2] + p[1:-1, 2:] - 4 * u),
 // where p is u with a border of zeros.
 static tess_array *
-step(tess_session *session, tess_array *u)
+step(tess_array *u)
 {
     const tess_index before = TESS_RANGE(0, -2, 1);
     const tess_index same = TESS_RANGE(1, -1, 1);
     const tess_index after = TESS_RANGE(2, TESS_OPEN, 1);
     tess_array *p = tess_pad(u, TESS_AXES_ALL, 1, 1, TESS_PAD_CONSTANT);
-    tess_array *change = tess_multiply(u, tess_scalar(session, -4.0));
+    tess_array *change = tess_multiply(u, -4.0);
     change = tess_add(change, tess_slice(p, TESS_INDEX(before, same)));
     change = tess_add(change, tess_slice(p, TESS_INDEX(after, same)));
     change = tess_add(change, tess_slice(p, TESS_INDEX(same, before)));
     change = tess_add(change, tess_slice(p, TESS_INDEX(same, after)));
-    tess_array *next = tess_add(u, tess_multiply(change, tess_scalar(session, RATE)));
-    return tess_rechunk(next, TESS_CHUNKS(CHUNK, CHUNK)); // the shifted slices split the chunks
+    tess_array *next = tess_add(u, tess_multiply(change, RATE));
+    return tess_rechunk(next, tess_array_chunks(u)); // the shifted slices split the chunks
 }
 
 static tess_status
@@ -54,7 +54,7 @@ simulate(tess_session *session, tess_array **plate, int64_t steps)
         tess_scope_begin(session);
         tess_array *next = *plate;
         for (int i = 0; i < STEPS_PER_ROUND && done < steps; i++, done++) {
-            next = step(session, next);
+            next = step(next);
         }
         status = tess_persist(next);
         tess_scope_keep(next);

@@ -58,7 +58,9 @@ prepare(tess_session *session, struct analysis *analysis)
     const tess_halo halo = {.before = 1, .after = 1, .boundary = TESS_BOUNDARY_PERIODIC};
     const tess_halo halos[] = {halo, halo};
     tess_result flags = {.dtype = TESS_BOOL};
-    const tess_apply apply = {.function = "find_peaks", .results = &flags, .result_count = 1};
+    const tess_apply apply = {.function = tess_session_function(session, find_peaks, NULL),
+                              .results = &flags,
+                              .result_count = 1};
     analysis->field =
         tess_placeholder(session, TESS_F64, TESS_SHAPE(SIZE, SIZE), NULL, TESS_CHUNKS_EACH(CHUNK));
     tess_array *const results[] = {
@@ -94,9 +96,7 @@ main(void)
     tess_array *noise =
         tess_random_uniform(session, TESS_SHAPE(SIZE, SIZE), TESS_CHUNKS_AUTO, 0, 1);
     struct analysis analysis = {0};
-    bool ok = tess_function_register(&(tess_function){.name = "find_peaks", .run = find_peaks}) ==
-                  TESS_OK &&
-              tess_compute(noise, fields[0], sizeof fields[0]) == TESS_OK &&
+    bool ok = tess_compute(noise, fields[0], sizeof fields[0]) == TESS_OK &&
               prepare(session, &analysis) && analyse(&analysis, 0);
     const struct analysis first = analysis;
     for (int step = 1; step <= STEPS && ok; step++) {

@@ -5,7 +5,7 @@
 //     kmeans [POINTS.npy K]
 //
 // The file holds one point in each row. Without arguments, the program clusters a million random
-// points. It starts from the first K points, and prints one centre on each line.
+// points. It starts from the first K points, and prints the centres.
 //
 // The points stay where they are computed. Only one number per iteration comes back to the program.
 
@@ -20,8 +20,8 @@ static tess_array *
 random_points(tess_session *session)
 {
     tess_array *index = tess_arange(session, 0, RANDOM_POINTS, 1, TESS_CHUNKS(100000), TESS_I64);
-    tess_array *cluster = tess_remainder(index, tess_scalar_int(session, RANDOM_CLUSTERS));
-    tess_array *centre = tess_multiply(cluster, tess_scalar(session, 10.0));
+    tess_array *cluster = tess_remainder(index, RANDOM_CLUSTERS);
+    tess_array *centre = tess_multiply(cluster, 10.0);
     tess_array *noise =
         tess_random_normal(session, TESS_SHAPE(RANDOM_POINTS, 3), TESS_CHUNKS(100000, 3), 0.0, 1.0);
     return tess_add(tess_expand_dims(centre, TESS_AXIS(1)), noise);
@@ -59,19 +59,6 @@ cluster(tess_session *session, tess_array *points, int64_t k, tess_array **centr
     return status;
 }
 
-static tess_status
-print_rows(tess_array *matrix)
-{
-    const int64_t columns = tess_array_shape(matrix).size[1];
-    double *values = malloc(tess_array_bytes(matrix));
-    const tess_status status = tess_compute(matrix, values, tess_array_bytes(matrix));
-    for (int64_t i = 0; status == TESS_OK && i < tess_array_count(matrix); i++) {
-        printf("%.10g%c", values[i], (i + 1) % columns == 0 ? '\n' : ' ');
-    }
-    free(values);
-    return status;
-}
-
 int
 main(int argc, char **argv)
 {
@@ -87,7 +74,7 @@ main(int argc, char **argv)
                               TESS_F64);
     tess_array *centres = NULL;
     tess_status status = cluster(session, points, k, &centres);
-    status = status == TESS_OK ? print_rows(centres) : status;
+    status = status == TESS_OK ? tess_print(centres) : status;
     if (status != TESS_OK) {
         fprintf(stderr, "%s\n", tess_session_error(session));
     }

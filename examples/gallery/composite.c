@@ -46,28 +46,25 @@ random_maps(tess_session *session, int64_t count, int64_t size, double sigma, do
                                                     TESS_CHUNKS(1, CHUNK, CHUNK), TESS_F32);
     tess_array *smooth = tess_gaussian_filter(noise, TESS_AXIS(1) | TESS_AXIS(2), sigma, 0, 3.0,
                                               TESS_PAD_WRAP, NULL, TESS_F32);
-    return tess_multiply(smooth, tess_scalar(session, 3.545 * sigma * height));
+    return tess_multiply(smooth, 3.545 * sigma * height);
 }
 
 static void
 make_scenes(tess_session *session, int64_t size, const char *path)
 {
     const int64_t levels = sizeof palette / sizeof palette[0];
-    tess_array *zero = tess_scalar(session, 0.0);
     tess_array *colours =
         tess_from_memory(session, palette, TESS_F32, TESS_SHAPE(levels, 3), NULL, TESS_CHUNKS_AUTO);
     tess_array *height =
         tess_add(random_maps(session, 1, size, 16.0, 2.6), random_maps(session, 1, size, 3.0, 0.6));
-    height = tess_clip(tess_add(height, tess_scalar(session, 5.0)), zero,
-                       tess_scalar_int(session, levels - 1));
+    height = tess_clip(tess_add(height, 5.0), 0.0, levels - 1);
     tess_array *ground = tess_take(colours, tess_cast(height, TESS_I64), 0);
 
     tess_array *vapour = tess_add(random_maps(session, SCENES, size, 12.0, 2.0),
                                   random_maps(session, SCENES, size, 2.5, 0.5));
-    tess_array *opacity = tess_clip(tess_subtract(vapour, tess_scalar(session, 0.8)), zero,
-                                    tess_scalar(session, 1.0));
-    tess_array *cloud = tess_multiply(tess_expand_dims(opacity, TESS_AXIS(3)),
-                                      tess_subtract(tess_scalar(session, 245.0), ground));
+    tess_array *opacity = tess_clip(tess_subtract(vapour, 0.8), 0.0, 1.0);
+    tess_array *cloud =
+        tess_multiply(tess_expand_dims(opacity, TESS_AXIS(3)), tess_subtract(245.0, ground));
     check(session, tess_store(tess_cast(tess_add(ground, cloud), TESS_U8), path, NULL, &replace));
 }
 
@@ -78,8 +75,8 @@ make_composite(tess_session *session, const char *input, const char *output)
     tess_array *scenes = tess_cast(tess_open(session, input, NULL, NULL), TESS_F32);
     tess_array *blue = tess_slice(
         scenes, TESS_INDEX(TESS_WHOLE, TESS_WHOLE, TESS_WHOLE, TESS_AT(BLUE), TESS_NEWAXIS));
-    tess_array *is_cloud = tess_greater(blue, tess_scalar(session, CLEAR_MAX));
-    tess_array *clear = tess_where(is_cloud, tess_scalar(session, NAN), scenes);
+    tess_array *is_cloud = tess_greater(blue, CLEAR_MAX);
+    tess_array *clear = tess_where(is_cloud, NAN, scenes);
     check(session, tess_store(tess_nanmedian(clear, TESS_AXIS(0)), output, NULL, &replace));
 }
 
@@ -116,7 +113,7 @@ draw(tess_session *session, const char *input, const char *output, const char *p
         gap,
         tess_slice(scenes, TESS_INDEX(TESS_AT(1), corner, corner)),
         gap,
-        tess_fmax(composite, tess_scalar(session, 0.0)), // NaN becomes black
+        tess_fmax(composite, 0.0), // NaN becomes black
     };
     write_picture(session, tess_concatenate(panels, 5, 1), picture);
 }

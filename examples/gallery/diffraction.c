@@ -40,26 +40,24 @@ coordinate(tess_session *session, int64_t size, double angle)
 {
     tess_array *x = tess_linspace(session, -4.0, 4.0, size, TESS_CHUNKS(CHUNK), TESS_F32);
     tess_array *y = tess_expand_dims(x, TESS_AXIS(1));
-    return tess_add(tess_multiply(x, tess_scalar(session, cos(angle))),
-                    tess_multiply(y, tess_scalar(session, sin(angle))));
+    return tess_add(tess_multiply(x, cos(angle)), tess_multiply(y, sin(angle)));
 }
 
 static void
 make_mirror(tess_session *session, int64_t size, const char *path)
 {
     const double turn = 2 * acos(-1.0);
-    tess_array *zero = tess_scalar(session, 0.0);
-    tess_array *reach = zero; // constant on hexagons around the centre
-    tess_array *is_dark = tess_less(zero, zero);
+    tess_array *reach = tess_scalar(session, 0.0); // constant on hexagons around the centre
+    tess_array *is_dark = tess_cast(reach, TESS_BOOL);
     for (int i = 0; i < 3; i++) {
         tess_array *along = coordinate(session, size, turn * (i / 3.0 + 0.25));
         tess_array *across = coordinate(session, size, turn * i / 3.0);
-        tess_array *is_near = tess_less(tess_abs(across), tess_scalar(session, 0.025));
-        is_dark = tess_logical_or(is_dark, tess_logical_and(is_near, tess_less(along, zero)));
+        tess_array *is_near = tess_less(tess_abs(across), 0.025);
+        is_dark = tess_logical_or(is_dark, tess_logical_and(is_near, tess_less(along, 0.0)));
         reach = tess_maximum(reach, tess_abs(along));
     }
-    is_dark = tess_logical_or(is_dark, tess_less(reach, tess_scalar(session, 0.2)));
-    is_dark = tess_logical_or(is_dark, tess_greater(reach, tess_scalar(session, 0.8)));
+    is_dark = tess_logical_or(is_dark, tess_less(reach, 0.2));
+    is_dark = tess_logical_or(is_dark, tess_greater(reach, 0.8));
     check(session, tess_save_npy(tess_cast(tess_logical_not(is_dark), TESS_F32), path));
 }
 
@@ -118,14 +116,12 @@ draw(tess_session *session, int64_t size, const char *input, const char *output,
     tess_array *mirror = tess_load_npy(session, input, TESS_CHUNKS(CHUNK, CHUNK));
     tess_array *decades = tess_log10(centre_of(tess_open(session, output, NULL, NULL), size, 1));
     tess_array *const panels[] = {
-        tess_multiply(centre_of(mirror, size, 1 + size / (4 * PANEL)), tess_scalar(session, 0.56)),
-        tess_add(tess_divide(decades, tess_scalar(session, DECADES)), tess_scalar(session, 1.0)),
+        tess_multiply(centre_of(mirror, size, 1 + size / (4 * PANEL)), 0.56),
+        tess_add(tess_divide(decades, DECADES), 1.0),
     };
     tess_array *colours =
         tess_subtract(tess_multiply(tess_concatenate(panels, 2, 1), gain), offset);
-    write_picture(session,
-                  tess_clip(colours, tess_scalar(session, 0.0), tess_scalar(session, 255.0)),
-                  picture);
+    write_picture(session, tess_clip(colours, 0.0, 255.0), picture);
 }
 
 int

@@ -26,6 +26,8 @@ BUILT = pathlib.Path(os.environ["TESSERA_BIN"]).parent / "examples"
 GALLERY = folders.SOURCE / "examples/gallery"
 PAGE = folders.SOURCE / "docs/start/gallery.md"
 SOURCES = sorted(path.name for path in GALLERY.iterdir() if path.suffix in (".c", ".py"))
+# These print numbers and draw nothing. engine/interface/test_c_examples.py runs them.
+PRINTING = ("logistic.c", "monte_carlo.c")
 
 
 def assert_not_blank(picture):
@@ -152,6 +154,8 @@ def test_the_page_quotes_the_source_and_shows_its_picture(name):
     picture = PAGE.parent / f"gallery/{source.stem}.png"
     assert textwrap.indent(quoted, "    ") in source.read_text("utf-8")
     assert f" examples/gallery/{name} " in command
+    if name in PRINTING:
+        return
     assert f"](gallery/{picture.name})" in section
     assert picture.stat().st_size <= 60_000
     assert_not_blank(picture)

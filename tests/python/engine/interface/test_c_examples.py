@@ -40,6 +40,30 @@ def run(request, tmp_path_factory):
         yield run
 
 
+def numbers_in(printed):
+    return np.array(printed.translate(str.maketrans("[]±", "   ")).split(), float)
+
+
+def test_logistic_regression_ends_where_the_gradient_vanishes(run, tmp_path):
+    paths = tmp_path / "x.npy", tmp_path / "y.npy"
+    weights = numbers_in(run("logistic", *paths, 1_100_001))
+    x, y = map(np.load, paths)
+    assert x.nbytes > 256 << 20
+    gradient = (y - 1 / (1 + np.exp(-x @ weights))) @ x / len(x)
+    np.testing.assert_allclose(gradient, 0, atol=1e-7)
+    np.testing.assert_allclose(weights, np.linspace(-1, 1, 32), atol=0.02)
+    assert "absent.npy" in run("logistic", paths[0], tmp_path / "absent.npy", code=1)
+
+
+def test_monte_carlo_agrees_with_numpy_within_its_error(run):
+    price, error = numbers_in(run("monte_carlo"))
+    drift = (0.03 - 0.25**2 / 2) / 52
+    returns = np.random.default_rng(3).normal(drift, 0.25 / 52**0.5, (200_000, 52))
+    payoff = np.exp(-0.03) * np.maximum(100 * np.exp(returns.cumsum(1)).mean(1) - 105, 0)
+    assert abs(price - payoff.mean()) < 4 * payoff.std() / 160_000**0.5
+    assert 0.6 < error / (payoff.std() / 2_000_000**0.5) < 1.5
+
+
 def test_kmeans_finds_the_centres_that_numpy_does(run, tmp_path):
     rng = np.random.default_rng(1)
     points = rng.normal(size=(100_003, 2)) + 9 * rng.integers(3, size=(100_003, 1))
@@ -51,7 +75,7 @@ def test_kmeans_finds_the_centres_that_numpy_does(run, tmp_path):
         if (centres == before).all():
             break
     printed = run("kmeans", tmp_path / "points.npy", 3)
-    np.testing.assert_allclose(np.loadtxt(printed.splitlines()), centres, rtol=1e-8)
+    np.testing.assert_allclose(numbers_in(printed), centres.ravel(), rtol=1e-8, atol=1e-8)
     assert "absent.npy" in run("kmeans", tmp_path / "absent.npy", 3, code=1)
 
 
