@@ -64,7 +64,7 @@ static int64_t
 longest_series(const tess_task *task, int inputs)
 {
     int64_t length = tsi_batch_length(task, task->results);
-    for (int i = 0; i < inputs; i++) {
+    for (int i = 0; i < inputs && i < task->input_count; i++) {
         length = tsi_number_larger(length, tsi_batch_length(task, &task->inputs[i]));
     }
     return length;
