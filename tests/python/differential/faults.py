@@ -37,7 +37,7 @@ import numpy as np
 import tessera.array
 import xarray as xr
 import zarr
-from fsspec.implementations.memory import MemoryFileSystem
+from fsspec.implementations.memory import MemoryFile, MemoryFileSystem
 
 EVENTS = {"os.rename", "os.remove", "os.mkdir", "os.rmdir", "os.truncate", "open"}
 VALUES = np.arange(1.0, 25).reshape(6, 4)
@@ -150,7 +150,8 @@ class Target:
             shutil.copytree(self.folder, made.folder)
         for key, file in list(objects.items()):
             if key.startswith(f"{self.folder}/"):
-                objects[key.replace(self.folder, made.folder)] = file
+                path = key.replace(self.folder, made.folder)
+                objects[path] = MemoryFile(MemoryFileSystem(), path, file.getvalue())
         return made
 
     def _keys(self) -> list[str]:
@@ -334,7 +335,10 @@ class Trial:
             state = [
                 (x.relative_to(one.folder), x.read_bytes()) for x in files if x.suffix != ".partial"
             ]
-            state += [(x.removeprefix(one.folder), MemoryFileSystem.store[x]) for x in one._keys()]
+            state += [
+                (x.removeprefix(one.folder), MemoryFileSystem.store[x].getvalue())
+                for x in one._keys()
+            ]
             if tuple(state) not in contents:
                 contents.add(tuple(state))
                 self._check(one, f"copy at step {step}")

@@ -158,4 +158,4 @@ def test_a_mask_that_a_graph_has_not_declared_is_kept(anywhere):
     assert da.compute(x.sum(), da.ma.count(x)) == (3, 3)
     assert da.compute({"sums": x.cumsum()})[0]["sums"].tolist() == [0, 1, 3, None]
     with pytest.raises(NotImplementedError, match="does not support masked arrays"):
-        da.ma.count(da.sort(x)).compute()
+        da.ma.count(da.partition(x, 1)).compute()

@@ -7,6 +7,7 @@ pixels. Masks and scales become operations, which are first compared with rioxar
 
 from __future__ import annotations
 
+import inspect
 import os
 import threading
 from functools import partial
@@ -72,14 +73,16 @@ class _Decoding(NamedTuple):
                 file.write(values)
                 if self.packing is not None:
                     file.scales, file.offsets = self.packing[:1], self.packing[1:]
+            # Newer releases of rioxarray no longer have these parameters.
+            known = inspect.signature(wrapper).parameters
+            older = {key: x for key, x in (("name", ""), ("unsigned", None)) if key in known}
             with memory.open() as file:
                 data = wrapper(
                     manager=SimpleNamespace(acquire=lambda **_: file),
                     lock=threading.Lock(),
-                    name="",
                     masked=self.nodata is not None or self.decoded != self.stored,
                     mask_and_scale=self.packing is not None,
-                    unsigned=None,
+                    **older,
                 )
                 read = data[indexing.BasicIndexer((slice(None),) * 3)]
         return probes.are_identical(self.apply(values), np.asarray(read))

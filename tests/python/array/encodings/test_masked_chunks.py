@@ -72,9 +72,9 @@ def test_variables_of_netcdf(tmp_path, anywhere):
 
 def test_a_function_without_masks_takes_a_source_until_something_is_masked():
     x = da.from_array(Source(DATA), 3)
-    np.testing.assert_array_equal(da.sort(-x[0, 2:5]).compute(), [-4, -3, -2])
+    np.testing.assert_array_equal(da.partition(-x[0, 2:5], 1).compute(), [-4, -3, -2])
     with pytest.raises(NotImplementedError, match="does not support masked arrays"):
-        da.sort(x).compute()
+        da.partition(x, 1).compute()
     with pytest.raises(NotImplementedError, match="does not support masked arrays"):
         x.store(np.zeros(DATA.shape))
 

@@ -158,7 +158,7 @@ def test_a_target_without_a_mask_takes_invalid_results():
 def test_a_function_without_a_rule_never_uses_what_a_division_has_masked(make):
     x = make(CLEAR)[:, :2]
     with pytest.raises(NotImplementedError, match="masked"):
-        da.argsort(1 / x).compute()
+        da.argpartition(1 / x, 1).compute()
 
 
 @pytest.mark.skipif(not mode.is_dask, reason="needs the functions of Dask")

@@ -47,7 +47,8 @@ def shown_errors(channels, request):
         if message["parent_header"].get("msg_id") == request:
             lines += message["content"].get("traceback", ())
             if message["content"].get("execution_state") == "idle":
-                return re.sub(r"\x1b\[[\d;]*m", "", "\n".join(lines))
+                # With Pygments 3, IPython shows some of its own escapes as "^[".
+                return re.sub(r"(\x1b|\^\[)\[[\d;]*m", "", "\n".join(lines))
 
 
 def outputs(channels, code):

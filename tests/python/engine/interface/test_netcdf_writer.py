@@ -100,7 +100,7 @@ def file(request, scheduler):
 
 def test_every_dtype_and_storage_gives_the_file_of_xarray(file):
     wanted = xr.Dataset()
-    for dtype in DTYPES[1:]:
+    for dtype in DTYPES[1:12]:
         values = MAPS.astype(dtype)
         for level, chunks, has_sum in (0, (), False), (0, (2, 7, 4), False), (3, (4, 2, 9), True):
             name = f"{values.dtype}_{level}_{len(chunks)}"

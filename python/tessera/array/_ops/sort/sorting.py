@@ -74,8 +74,8 @@ def sort(
 
     Notes
     -----
-    Dask does not have this function. The axis may have any number of chunks. Sorting a long axis
-    shuffles the data between tasks.
+    The axis may have any number of chunks, and need not fit in memory as it must in Dask. Sorting
+    a long axis shuffles the data between tasks.
 
     Examples
     --------
@@ -119,8 +119,8 @@ def argsort(
 
     Notes
     -----
-    Dask does not have this function. The axis may have any number of chunks. Sorting a long axis
-    shuffles the data between tasks.
+    The axis may have any number of chunks, and need not fit in memory as it must in Dask. Sorting
+    a long axis shuffles the data between tasks.
 
     Examples
     --------
