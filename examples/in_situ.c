@@ -58,7 +58,7 @@ prepare(tess_session *session, struct analysis *analysis)
     const tess_halo halo = {.before = 1, .after = 1, .boundary = TESS_BOUNDARY_PERIODIC};
     const tess_halo halos[] = {halo, halo};
     tess_result flags = {.dtype = TESS_BOOL};
-    const tess_apply apply = {.function = tess_session_function(session, find_peaks, NULL),
+    const tess_apply apply = {.function = tess_session_function(session, find_peaks, NULL, 0),
                               .results = &flags,
                               .result_count = 1};
     analysis->field =

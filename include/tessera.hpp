@@ -160,8 +160,8 @@ class session
     }
 
     // Returns a name for `function` of tess_apply, under which tasks call a copy of `run`. That takes
-    // a `tess_task *` and returns a tess_status. The copy lasts as long as the session, and several
-    // threads may call it at once. See tess_session_function().
+    // a `tess_task *` and returns a tess_status. The copy lasts as long as the session, and is const,
+    // because several threads may call it at once. See tess_session_function().
     template <class Callable> const char *function(Callable run) const
     {
         const auto copy = std::make_shared<Callable>(std::move(run));
@@ -169,7 +169,7 @@ class session
         const auto call = [](tess_task *task) -> tess_status {
             return (*static_cast<const Callable *>(task->user))(task);
         };
-        return tess_session_function(get(), call, copy.get());
+        return tess_session_function(get(), call, copy.get(), 0);
     }
 
     // Calls a C function whose first parameter is the session, and returns the resulting array.

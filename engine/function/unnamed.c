@@ -40,16 +40,21 @@ watch_forks(void)
 }
 
 const char *
-tsi_unnamed_add(struct tsi_unnamed **list, tess_status (*run)(tess_task *task), void *user,
-                tess_function_guard *guard)
+tsi_unnamed_add(struct tsi_unnamed **list, tess_status (*run)(tess_task *task), void *context,
+                size_t bytes, tess_function_guard *guard)
 {
-    struct tsi_unnamed *entry = tsi_alloc(sizeof *entry);
+    struct tsi_unnamed *entry = bytes < SIZE_MAX / 2 ? tsi_alloc(sizeof *entry + bytes) : NULL;
     if (entry == NULL) {
         return NULL;
     }
+    *entry = (struct tsi_unnamed){
+        .next = *list, .function = {entry->name, run, context}, .guard = guard};
+    if (bytes > 0) {
+        entry->function.user = memcpy(entry->context, context, bytes);
+    }
     pthread_once(&once, watch_forks);
     take_lock();
-    *entry = (struct tsi_unnamed){*list, {entry->name, run, user}, guard, ++last_number, ""};
+    entry->number = ++last_number;
     snprintf(entry->name, sizeof entry->name, PREFIX "%" PRIu64 ")", entry->number);
     const bool has_memory = tsi_map_put(&functions, entry->number, (uint64_t)(uintptr_t)entry);
     give_lock();

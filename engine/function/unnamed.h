@@ -14,6 +14,7 @@ struct tsi_unnamed {
     tess_function_guard *guard; // may be NULL
     uint64_t number;
     char name[32];
+    max_align_t context[]; // the copy
 };
 
 // What the user can do if such a function is needed on a cluster.
@@ -22,9 +23,10 @@ struct tsi_unnamed {
     "cluster, name it in TESS_MODULE(), start the workers with --module, and pass its context in " \
     "`arguments`"
 
-// Adds a function to the front of `*list` and returns its name, or NULL when memory is out.
+// Adds a function to the front of `*list` and returns its name, or NULL when memory is out. The
+// context is copied unless `bytes` is 0.
 const char *tsi_unnamed_add(struct tsi_unnamed **list, tess_status (*run)(tess_task *task),
-                            void *user, tess_function_guard *guard);
+                            void *context, size_t bytes, tess_function_guard *guard);
 
 // Frees the functions of a list. No task may be running them.
 void tsi_unnamed_free_all(struct tsi_unnamed *list);

@@ -4,9 +4,9 @@
 //
 // A sound node is complete when it enters the table of its session, and a node that could not be
 // made leaves no trace in it: the session stays usable after any failure. Failed arrays are in no
-// table. Three of them belong to no session, so that there is an answer even for NULL, without
-// memory, and while another thread uses the session. A node is one piece of memory, with what
-// belongs to it alone behind it.
+// table. Four of them belong to no session, so that there is an answer even for NULL, for numbers,
+// without memory, and while another thread uses the session. A node is one piece of memory, with
+// what belongs to it alone behind it.
 
 #include "engine/graph/node.h"
 
@@ -34,6 +34,13 @@ _Static_assert(sizeof(struct tess_array) + 3 * sizeof(struct tess_array *) <= TS
 static struct tess_array array_of_null = {
     .status = TESS_EINVAL,
     .error = "the array or its session is NULL",
+    .site = "",
+    .name = "",
+};
+
+static struct tess_array array_of_numbers = {
+    .status = TESS_EINVAL,
+    .error = "a function was given only numbers, but needs at least one array",
     .site = "",
     .name = "",
 };
@@ -155,6 +162,12 @@ tsi_node_bad_session(struct tess_session *session, const char *name)
                       has_text ? session->error : tess_status_text(session->status));
 }
 
+struct tess_array *
+tsi_node_of_numbers(void)
+{
+    return &array_of_numbers;
+}
+
 // The session to tell of a NULL operand: that of the first operand that has one.
 static struct tess_session *
 first_session(struct tess_array *const *operands, int count)
@@ -177,6 +190,10 @@ tsi_node_bad(struct tess_array *const *operands, int count, const char *name)
         if (operands[i] == NULL) {
             return tsi_node_fail(first_session(operands, count), TESS_EINVAL, name,
                                  "operand %d is NULL", i);
+        }
+        if (operands[i] == &array_of_numbers && first_session(operands, count) != NULL) {
+            return tsi_node_fail(first_session(operands, count), TESS_EINVAL, name,
+                                 "operand %d: %s", i, array_of_numbers.error);
         }
         if (operands[i]->status != TESS_OK) {
             return operands[i];

@@ -80,6 +80,7 @@ struct tsi_node_lease {
     // a prepared compute runs.
     tess_dtype placeholder_dtype;
     uint64_t placeholder_serial;
+    bool is_seed;                // of tess_random_seed_placeholder()
     struct tsi_node_lease *next; // of those to be told, in the session
 };
 
@@ -306,6 +307,9 @@ tsi_node_operands(struct tess_array *node)
 // operand has a session; a failed array if they are of different sessions or if the session is
 // closed. Selections are settled, which may fail too. NULL if all is well.
 struct tess_array *tsi_node_bad(struct tess_array *const *operands, int count, const char *name);
+
+// The failed array for a call whose operands are all numbers, which have no session.
+struct tess_array *tsi_node_of_numbers(void);
 
 // The failed array for a session in which nothing can be made: it is NULL, failed or closed. NULL
 // if all is well.

@@ -254,6 +254,12 @@ tsi_array_values(struct tsi_builder *builder, tess_array *values, tess_dtype dty
                  tess_shape shape)
 {
     int64_t number = 0;
+    if (builder->has_numbers && values->kind == TSI_NODE_CONST && values->dtype == TESS_U64 &&
+        values->constant.bits > INT64_MAX && values->grid.ndim == 0 && dtype > TESS_BOOL &&
+        dtype < TESS_U64) {
+        return tsi_builder_fail(builder, NULL, TESS_EOVERFLOW, "%llu does not fit in %s",
+                                (unsigned long long)values->constant.bits, tess_dtype_name(dtype));
+    }
     if (builder->has_numbers && !tsi_cast_holds(values, dtype, &number)) {
         return tsi_builder_fail(builder, NULL, TESS_EOVERFLOW, "%lld does not fit in %s",
                                 (long long)number, tess_dtype_name(dtype));

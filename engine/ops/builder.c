@@ -12,6 +12,7 @@
 #include "engine/base/memory.h"
 #include "engine/graph/arguments/axes.h"
 #include "engine/graph/arguments/broadcast.h"
+#include "engine/graph/arguments/operand.h"
 #include "engine/graph/lifetime/owner.h"
 
 static tess_array *
@@ -147,6 +148,14 @@ tsi_builder_fail(struct tsi_builder *builder, tess_array *x, tess_status status,
     va_end(arguments);
     fail(builder, status, text);
     return builder->failed;
+}
+
+bool
+tsi_builder_number(struct tsi_builder *builder, tess_array **number, tess_array *partner)
+{
+    builder->has_numbers = true;
+    *number = tsi_operand_scalar(*number, partner);
+    return tsi_builder_ok(builder, *number);
 }
 
 bool

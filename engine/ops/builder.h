@@ -95,6 +95,9 @@ bool tsi_builder_ok(struct tsi_builder *builder, tess_array *x);
 tess_array *tsi_builder_fail(struct tsi_builder *builder, tess_array *x, tess_status status,
                              const char *format, ...) __attribute__((format(printf, 4, 5)));
 
+// Replaces a number (engine/graph/arguments/operand.h) by a scalar to combine with `partner`.
+bool tsi_builder_number(struct tsi_builder *builder, tess_array **number, tess_array *partner);
+
 // Fails unless `dtype` is one.
 bool tsi_builder_dtype(struct tsi_builder *builder, tess_dtype dtype);
 

@@ -53,15 +53,6 @@ is_number(const struct argument *argument)
            tsi_operand_is_number(*(tess_array **)argument->value);
 }
 
-// Replaces a number by a scalar, which the builder frees.
-static bool
-take_number(struct tsi_builder *builder, tess_array **number, tess_array *partner)
-{
-    builder->has_numbers = true;
-    *number = tsi_operand_scalar(*number, partner);
-    return tsi_builder_ok(builder, *number);
-}
-
 static bool
 enter(struct tsi_builder *builder, const char *name, const struct argument *arguments)
 {
@@ -76,8 +67,10 @@ enter(struct tsi_builder *builder, const char *name, const struct argument *argu
             singles[count++] = *(tess_array **)at->value;
         }
     }
-    // Numbers alone have no session, and fail as a NULL operand does.
-    bool ok = begin(builder, name, arguments, singles, count == 0 && has_numbers ? 1 : count);
+    if (count == 0 && has_numbers) {
+        singles[count++] = tsi_node_of_numbers();
+    }
+    bool ok = begin(builder, name, arguments, singles, count);
     for (const struct argument *at = arguments; at->kind != TSI_PARAMETER_END; at++) {
         if (at->kind == TSI_PARAMETER_OUT) {
             builder->wanted[builder->result_count++] = *(tess_array ***)at->value;
@@ -86,7 +79,7 @@ enter(struct tsi_builder *builder, const char *name, const struct argument *argu
             ok = tsi_builder_operands(builder, list, length_of(at));
             singles[0] = ok && count == 0 ? list[0] : singles[0];
         } else if (ok && is_number(at)) {
-            ok = take_number(builder, at->value, singles[0]);
+            ok = tsi_builder_number(builder, at->value, singles[0]);
         } else if (ok && at->kind == TSI_PARAMETER_AXIS) {
             ok = tsi_builder_axis(builder, singles[0], at->value);
         }

@@ -10,6 +10,7 @@
 #include <stdio.h>
 #include <string.h>
 
+#include "engine/base/log.h"
 #include "engine/base/map.h"
 #include "engine/base/memory.h"
 #include "engine/base/number.h"
@@ -318,6 +319,9 @@ tess_prepared_bind_input_typed(tess_prepared *prepared, tess_array *placeholder,
     if (number != NULL) {
         prepared->inputs.items[*number].data = data;
         prepared->inputs.items[*number].is_bound = status == TESS_OK;
+    } else if (memory->memory.lease->is_seed) {
+        tsi_log_for_user("bind_input: no result depends on this seed; call "
+                         "tess_random_seed_placeholder() before you create the random arrays");
     }
     return status;
 }

@@ -31,8 +31,11 @@ find_problem(const struct tess_array *x, struct tsi_strided buffer, char *proble
         snprintf(problem, bytes, "of shape %.100s", tsi_text_shape(text, ndim, buffer.shape->size));
         return TESS_ESHAPE;
     }
-    if (!tsi_dtype_is_valid((int)buffer.dtype) ||
-        !tsi_compute_buffer_takes(buffer.dtype, x->dtype)) {
+    if (!tsi_dtype_is_valid((int)buffer.dtype)) {
+        snprintf(problem, bytes, "whose elements do not have the dtype that was passed with it");
+        return TESS_EDTYPE;
+    }
+    if (!tsi_compute_buffer_takes(buffer.dtype, x->dtype)) {
         snprintf(problem, bytes, "of %s", tess_dtype_name(buffer.dtype));
         return TESS_EDTYPE;
     }

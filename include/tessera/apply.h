@@ -39,24 +39,27 @@ typedef struct tess_apply {
     tess_array *tied;       // an array that is not read, but lives as long as the results
 } tess_apply;
 
-// Returns a name for `function` of tess_apply, under which `run` is called with `user` as the
+// Returns a name for `function` of tess_apply, under which `run` is called with a context as the
 // `user` of its task. Nothing is registered globally, and the name is valid until the session is
 // closed.
 //
-//     tess_apply apply = {.function = tess_session_function(session, scale, &factor)};
+//     tess_apply apply = {.function = tess_session_function(session, scale, &dt, sizeof dt)};
 //
-// Treat what `user` points to like the memory of tess_from_memory(): it must stay unchanged while
-// the results may still be computed. If you change it, call this function again.
+// The session keeps a copy of the `bytes` bytes at `context`, so you may change them afterwards. If
+// `bytes` is 0, tasks get the pointer itself. Any memory that is not copied must stay valid and
+// unchanged for as long as the results, or arrays built from them, may still be computed.
 //
 // Only an embedded session can run such a function. On a cluster, applying it fails with
-// TESS_EINVAL; use a module there (see function.h). Returns NULL, which fails likewise, if an
-// argument other than `user` is NULL, the session has failed, or memory runs out.
+// TESS_EINVAL; use a module there (see function.h). Returns NULL, which fails likewise, if `run` or
+// a context to be copied is NULL, the session has failed, or memory runs out.
 TESS_API const char *tess_session_function(tess_session *session,
-                                           tess_status (*run)(tess_task *task), void *user);
+                                           tess_status (*run)(tess_task *task), void *context,
+                                           size_t bytes);
 
 // Implements the tess_session_function() macro of C++, whose `guard` catches exceptions.
 TESS_API const char *tess_session_function_guarded(tess_session *session,
-                                                   tess_status (*run)(tess_task *task), void *user,
+                                                   tess_status (*run)(tess_task *task),
+                                                   void *context, size_t bytes,
                                                    tess_function_guard *guard);
 
 // Applies an element-wise function. The inputs are broadcast and chunked identically, so all blocks

@@ -197,12 +197,23 @@ TESS_WARNING(tess_buffer_given, TESS_BUFFER_ADVICE)
 #define TESS_BUFFER_GIVEN(data, dtype) TESS_NONE
 #endif
 
+// Returns the dtype `declared` of an output with strides, unless its elements are known to have a
+// type that cannot hold it. Then it returns TESS_NONE, which the library refuses.
+static inline tess_dtype
+tess_buffer_actual(tess_dtype buffer, tess_dtype declared)
+{
+    return TESS_BUFFER_FITS(buffer, declared) ? declared : TESS_NONE;
+}
+
 // Checks the arguments of tess_from_memory() and tess_value_array(). The latter has no run-time
 // check, because modules that do not link the library also use it.
 #define TESS_ARGS_BUFFER(n, form, ...)                                                             \
     TESS_IF_COUNT(n, TESS_BUFFER_##form, TESS_SPREAD, __VA_ARGS__)(__VA_ARGS__)
 #define TESS_BUFFER_SOURCE(session, data, dtype, ...)                                              \
     session, data, tess_buffer_check(TESS_BUFFER_GIVEN(data, dtype), dtype), __VA_ARGS__
+#define TESS_BUFFER_STRIDED(x, out, dtype, ...)                                                    \
+    x, out, tess_buffer_actual(TESS_BUFFER_DTYPE(out), dtype), __VA_ARGS__
+#define TESS_BUFFER_BOUND(prepared, ...) prepared, TESS_BUFFER_STRIDED(__VA_ARGS__)
 #define TESS_BUFFER_VALUE(data, dtype, ...)                                                        \
     data, ((void)TESS_BUFFER_GIVEN(data, dtype), dtype), __VA_ARGS__
 

@@ -294,7 +294,8 @@ TESS_END
 #define TESS_COMPUTE_PLAIN(...) (tess_compute)(__VA_ARGS__)
 #define TESS_COMPUTE_TYPED(x, out, out_bytes)                                                      \
     (tess_compute_typed)(x, out, out_bytes, TESS_BUFFER_DTYPE(out))
-#define tess_compute_strided(...) TESS_SITED_STATUS((tess_compute_strided)(__VA_ARGS__))
+#define tess_compute_strided(...)                                                                  \
+    TESS_SITED_STATUS((tess_compute_strided)(TESS_ARGS_BUFFER(5, STRIDED, __VA_ARGS__)))
 #define tess_compute_many(...) TESS_SITED_STATUS((tess_compute_many)(__VA_ARGS__))
 #define tess_submit(...) TESS_SITED(tess_future, (tess_submit)(__VA_ARGS__))
 #define tess_persist(...) TESS_SITED_STATUS((tess_persist)(__VA_ARGS__))

@@ -7,17 +7,18 @@
 //
 // The element-wise functions of two operands take a number of any C type in place of either one. So
 // do the last two operands of tess_where() and tess_clip(), the values of tess_assign(),
-// tess_full_like() and tess_searchsorted(), and the `q` of tess_quantile() and its relatives. Each
-// call needs at least one array.
+// tess_assign_mask(), tess_full_like() and tess_searchsorted(), and the `q` of tess_quantile() and
+// its relatives. Each call needs at least one array.
 //
 // A number is like a Python number in NumPy: only its kind matters (bool, integer, real or
 // complex), and the array decides the precision. A float32 array times 2.0 is float32, and an int8
 // array plus 300 fails with TESS_EOVERFLOW. An integer above INT64_MAX counts as real beside a
-// floating-point array, and otherwise as uint64. C++ cannot tell the literal `0L` from NULL, so
-// write `0`.
+// floating-point array, and otherwise as uint64. C++ cannot tell a literal zero of type
+// long, such as `0L` or `(int64_t)0`, from NULL, so write `0`.
 //
-// The macros of these functions do the conversion. A call through a function pointer takes only
-// arrays, such as those of tess_scalar(). Programs do not use the names in this header directly.
+// The macros of these functions do the conversion, unless an argument has a comma outside
+// parentheses. A call through a function pointer takes only arrays, such as those of tess_scalar().
+// Programs do not use the names in this header directly.
 
 #ifndef TESSERA_OPERAND_H
 #define TESSERA_OPERAND_H
@@ -57,7 +58,8 @@ tess_operand_of(tess_array *x, tess_operand *)
 // The type of NULL is long. A long therefore needs this conversion, which ranks below that of NULL
 // to a pointer.
 struct tess_operand_long {
-    tess_operand_long(long x) : value(x)
+    template <class T, class = typename std::enable_if<std::is_same<T, long>::value>::type>
+    tess_operand_long(T x) : value(x)
     {
     }
     long value;
@@ -70,17 +72,25 @@ tess_operand_of(tess_operand_long x, tess_operand *room)
 }
 
 template <class T>
-inline typename std::enable_if<(std::is_arithmetic<T>::value || std::is_enum<T>::value) &&
+inline typename std::enable_if<(std::is_integral<T>::value || std::is_enum<T>::value) &&
                                    !std::is_same<T, long>::value,
                                tess_array *>::type
 tess_operand_of(T x, tess_operand *room)
 {
     const tess_number number = TESS_NUMBER(x);
-    const tess_dtype kind = std::is_same<T, bool>::value        ? TESS_BOOL
-                            : number.kind == TESS_NUMBER_SIGNED ? TESS_I64
-                            : number.kind == TESS_NUMBER_REAL   ? TESS_F64
-                                                                : TESS_U64;
-    return tess_operand_in(room, kind, number.whole, number.real, 0);
+    const tess_dtype kind = number.kind == TESS_NUMBER_SIGNED ? TESS_I64 : TESS_U64;
+    return tess_operand_in(room, std::is_same<T, bool>::value ? TESS_BOOL : kind, number.whole, 0,
+                           0);
+}
+
+// This also takes the types that are not standard, such as _Float16.
+template <class T>
+inline typename std::enable_if<std::is_convertible<T, double>::value && !std::is_class<T>::value &&
+                                   !std::is_integral<T>::value && !std::is_enum<T>::value,
+                               tess_array *>::type
+tess_operand_of(T x, tess_operand *room)
+{
+    return tess_operand_in(room, TESS_F64, 0, static_cast<double>(x), 0);
 }
 
 template <class Complex>
@@ -113,22 +123,35 @@ tess_as_truth(bool x, tess_operand *room)
     return tess_operand_in(room, TESS_BOOL, x, 0, 0);
 }
 
+// A long double holds every integer of 64 bits. Any other value comes from a type that the macro
+// does not list, and is taken as real.
 static inline tess_array *
-tess_as_int(long long x, tess_operand *room)
+tess_as_int(long double x, tess_operand *room)
 {
-    return tess_operand_in(room, TESS_I64, (uint64_t)x, 0, 0);
+    if (x >= 0x1p63L && x < 0x1p64L) {
+        return tess_operand_in(room, TESS_U64, (uint64_t)x, 0, 0);
+    }
+    const int64_t whole = x >= -0x1p63L && x < 0x1p63L ? (int64_t)x : 0;
+    const bool is_whole = (long double)whole <= x && (long double)whole >= x;
+    return tess_operand_in(room, is_whole ? TESS_I64 : TESS_F64, (uint64_t)whole, (double)x, 0);
 }
 
 static inline tess_array *
-tess_as_uint(unsigned long long x, tess_operand *room)
+tess_as_real(double x, tess_operand *room)
 {
-    return tess_operand_in(room, TESS_U64, x, 0, 0);
+    return tess_operand_in(room, TESS_F64, 0, x, 0);
 }
 
 static inline tess_array *
-tess_as_real(long double x, tess_operand *room)
+tess_as_float(float x, tess_operand *room)
 {
-    return tess_operand_in(room, TESS_F64, 0, (double)x, 0);
+    return tess_as_real((double)x, room);
+}
+
+static inline tess_array *
+tess_as_wide(long double x, tess_operand *room)
+{
+    return tess_as_real((double)x, room);
 }
 
 static inline tess_array *
@@ -156,13 +179,23 @@ tess_as_pair(long double _Complex x, tess_operand *room)
 #define TESS_OPERAND_STEP_2(first, second, ...) second() TESS_OPERAND_SEEK_1 first
 #define TESS_OPERAND_STEP_1(first, second, ...) second()
 #define TESS_OPERAND_BY_TYPE(x)                                                                    \
-    _Generic((x), bool: tess_as_truth, char: tess_as_int, signed char: tess_as_int,                \
-             short: tess_as_int, int: tess_as_int, long: tess_as_int, long long: tess_as_int,      \
-             uint8_t: tess_as_uint, uint16_t: tess_as_uint, unsigned: tess_as_uint,                \
-             unsigned long: tess_as_uint, unsigned long long: tess_as_uint, float: tess_as_real,   \
-             double: tess_as_real, long double: tess_as_real, float _Complex: tess_as_pair,        \
-             double _Complex: tess_as_pair, long double _Complex: tess_as_pair,                    \
-             default: tess_as_array)(x, &(tess_operand){.whole = 0})
+    TESS_OPERAND_GENERIC((x), tess_array *: tess_as_array, const tess_array *: tess_as_array,      \
+        void *: tess_as_array, TESS_OPERAND_NULLPTR bool: tess_as_truth, float: tess_as_float,     \
+        double: tess_as_real, long double: tess_as_wide, TESS_OPERAND_FLOATS                       \
+        float _Complex: tess_as_pair, double _Complex: tess_as_pair,                               \
+        long double _Complex: tess_as_pair, default: tess_as_int)(x, &(tess_operand){.whole = 0})
+#if __STDC_VERSION__ >= 202311L
+#define TESS_OPERAND_NULLPTR typeof(nullptr): tess_as_array,
+#else
+#define TESS_OPERAND_NULLPTR
+#endif
+#if defined(__FLT16_MANT_DIG__) && defined(__FLT32_MANT_DIG__) && !defined(__clang__)
+#define TESS_OPERAND_GENERIC __extension__ _Generic
+#define TESS_OPERAND_FLOATS _Float16: tess_as_real, _Float32: tess_as_real, _Float64: tess_as_real,
+#else
+#define TESS_OPERAND_GENERIC _Generic
+#define TESS_OPERAND_FLOATS
+#endif
 // clang-format on
 #endif
 

@@ -113,7 +113,7 @@ TESS_END
     TESS_SITED_STATUS((tess_prepared_bind_output_typed)(prepared, index, out, bytes,               \
                                                         TESS_BUFFER_DTYPE(out), NULL))
 #define tess_prepared_bind_output_strided(...)                                                     \
-    TESS_SITED_STATUS((tess_prepared_bind_output_strided)(__VA_ARGS__))
+    TESS_SITED_STATUS((tess_prepared_bind_output_strided)(TESS_ARGS_BUFFER(6, BOUND, __VA_ARGS__)))
 #define tess_prepared_run(...) TESS_SITED_STATUS((tess_prepared_run)(__VA_ARGS__))
 
 #endif

@@ -26,6 +26,7 @@
 #include <stdbool.h>
 
 #include "tessera/array.h"
+#include "tessera/operand.h"
 
 TESS_BEGIN
 
@@ -84,7 +85,7 @@ TESS_END
 
 #define tess_compress(...) TESS_SITED_ARRAY((tess_compress)(TESS_ARGS_3(_, _, AXIS, __VA_ARGS__)))
 #define tess_assign_mask(...)                                                                      \
-    TESS_SITED_ARRAY((tess_assign_mask)(TESS_ARGS_4(_, _, _, AXIS, __VA_ARGS__)))
+    TESS_SITED_ARRAY((tess_assign_mask)(TESS_ARGS_4(_, _, OPERAND, AXIS, __VA_ARGS__)))
 #define tess_nonzero(...) TESS_SITED_STATUS((tess_nonzero)(__VA_ARGS__))
 #define tess_argwhere(...) TESS_SITED_ARRAY((tess_argwhere)(__VA_ARGS__))
 #define tess_flatnonzero(...) TESS_SITED_ARRAY((tess_flatnonzero)(__VA_ARGS__))

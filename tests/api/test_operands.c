@@ -36,6 +36,9 @@ count_nodes(const tess_session *s)
 Test(api_operands, only_the_kind_of_a_c_type_matters)
 {
     enum colour { RED, GREEN };
+    const struct {
+        unsigned three_bits : 3;
+    } fields = {5};
     const bool yes = true;
     const enum colour green = GREEN;
     tess_session *s = open_embedded(1);
@@ -46,6 +49,9 @@ Test(api_operands, only_the_kind_of_a_c_type_matters)
     expect_value(tess_add(small, (short)-3), TESS_I8, -2);
     expect_value(tess_subtract(0, small), TESS_I8, -1);
     expect_value(tess_add(small, sizeof(int32_t)), TESS_I8, 5);
+    expect_value(tess_add(small, fields.three_bits), TESS_I8, 6);
+    expect_value(tess_subtract(ones(s, TESS_I64), INT64_MAX), TESS_I64, (double)(1 - INT64_MAX));
+    expect_value(tess_assign_mask(single, small, 0, 0), TESS_F32, 0);
     expect_value(tess_add(small, green), TESS_I8, 2);
     expect_value(tess_add(small, 0.5F), TESS_F64, 1.5);
     expect_value(tess_add(ones(s, TESS_BOOL), yes), TESS_BOOL, 1);
@@ -134,7 +140,11 @@ Test(api_operands, failures_are_passed_on_and_name_the_line)
     cr_assert_eq(tess_array_status(tess_assign(small, TESS_INDEX(TESS_AT(0)), -1)), TESS_EOVERFLOW);
     cr_assert_eq(tess_array_status(tess_add(small, NULL)), TESS_EINVAL);
     cr_assert_eq(tess_array_status(tess_add(NULL, 1)), TESS_EINVAL);
-    cr_assert_eq(tess_array_status(tess_add(1, 2)), TESS_EINVAL);
+    cr_assert_eq(tess_array_status(tess_full_like(small, UINT64_MAX)), TESS_EOVERFLOW);
+    cr_assert_eq(tess_array_status(tess_assign_mask(small, small, 256, 0)), TESS_EOVERFLOW);
+    cr_assert_eq(tess_array_status(tess_multiply(small, tess_add(1, 2))), TESS_EINVAL);
+    cr_assert(strstr(tess_session_error(s), "multiply: operand 1: a function was given only") !=
+              NULL);
     cr_assert_eq(tess_array_status(tess_xlogy(1, 2)), TESS_EINVAL);
     cr_assert_eq(tess_array_status(tess_where(NULL, 1, small)), TESS_EINVAL);
     tess_session_close(s);

@@ -94,6 +94,28 @@ draw(tess_session *s)
     return tess_random_uniform(s, TESS_SHAPE(1), TESS_CHUNKS_NONE, 0, 1);
 }
 
+static void
+count_warning(void *count, const char *text)
+{
+    *(int *)count += strstr(text, "no result depends on this seed") != NULL;
+}
+
+Test(api_seeds, a_seed_that_comes_too_late_gives_a_warning)
+{
+    const uint64_t seed = 1;
+    double out = 0;
+    int warnings = 0;
+    tess_session *s = open_embedded(1);
+    tess_array *result = draw(s);
+    tess_on_warning(count_warning, &warnings);
+
+    prepare(result, &out, tess_random_seed_placeholder(s), &seed);
+
+    tess_on_warning(NULL, NULL);
+    cr_assert_eq(warnings, 1);
+    tess_session_close(s);
+}
+
 Test(api_seeds, each_array_follows_the_seed_that_it_was_made_with)
 {
     uint64_t seeds[2] = {0, 0};

@@ -95,7 +95,7 @@ Test(api_strided, a_buffer_that_does_not_match_is_refused)
 
     cr_assert_eq(tess_compute_strided(x, out, TESS_F64, TESS_SHAPE(3, 2), NULL), TESS_ESHAPE);
     cr_assert(strstr(tess_session_error(s), "got a buffer of shape (3, 2)") != NULL);
-    cr_assert_eq(tess_compute_strided(x, out, TESS_F32, shape, NULL), TESS_EDTYPE);
+    cr_assert_eq(tess_compute_strided(x, (void *)out, TESS_F32, shape, NULL), TESS_EDTYPE);
     cr_assert_eq(tess_compute_strided(x, NULL, TESS_F64, shape, NULL), TESS_EINVAL);
     for (size_t i = 0; i < sizeof bad_strides / sizeof *bad_strides; i++) {
         cr_assert_eq(tess_compute_strided(x, out, TESS_F64, shape, bad_strides[i]), TESS_EINVAL);
@@ -104,5 +104,27 @@ Test(api_strided, a_buffer_that_does_not_match_is_refused)
     for (int i = 0; i < 6; i++) {
         cr_assert(out[i] == 0);
     }
+    tess_session_close(s);
+}
+
+Test(api_strided, a_member_of_another_type_is_refused)
+{
+    struct {
+        float mass;
+        int id;
+    } particles[2] = {{0, 7}, {0, 7}};
+    const int64_t strides[] = {sizeof particles[0]};
+    tess_session *s = open_embedded(1);
+    const tess_shape shape = TESS_SHAPE(2);
+    tess_array *x = tess_ones(s, shape, TESS_CHUNKS_NONE, TESS_F64);
+    tess_prepared *prepared = NULL;
+    cr_assert_eq(tess_prepare(&x, 1, &prepared), TESS_OK);
+
+    const tess_status computed =
+        tess_compute_strided(x, &particles[0].mass, TESS_F64, shape, strides);
+    const tess_status bound = tess_prepared_bind_output_strided(prepared, 0, &particles[0].mass,
+                                                                TESS_F64, shape, strides);
+
+    cr_assert(computed == TESS_EDTYPE && bound == TESS_EDTYPE && particles[0].id == 7);
     tess_session_close(s);
 }

@@ -25,11 +25,29 @@ scale(tess_task *task)
     return TESS_OK;
 }
 
+struct increment {
+    double value;
+    atomic_int *calls;
+};
+
+static tess_status
+add(tess_task *task)
+{
+    const struct increment *increment = task->user;
+    const double *in = task->inputs->data;
+    double *out = task->results->data;
+    ++*increment->calls;
+    for (int64_t i = 0; i < task->results->count; i++) {
+        out[i] = in[i] + increment->value;
+    }
+    return TESS_OK;
+}
+
 static tess_array *
 scaled(tess_array *x, struct context *context)
 {
     const tess_apply apply = {.function =
-                                  tess_session_function(tess_array_session(x), scale, context)};
+                                  tess_session_function(tess_array_session(x), scale, context, 0)};
     return tess_map_blocks(&apply, &x, 1);
 }
 
@@ -66,6 +84,28 @@ Test(api_unnamed, each_step_of_a_loop_sees_its_own_context)
     tess_session_close(s);
 }
 
+Test(api_unnamed, a_copied_context_may_change_between_the_steps_of_a_recurrence)
+{
+    enum { STEPS = 40 };
+    atomic_int calls = 0;
+    tess_session *s = open_embedded(2);
+    tess_array *x = tess_zeros(s, TESS_SHAPE(1000), TESS_CHUNKS_NONE, TESS_F64);
+    struct increment increment = {0, &calls};
+    for (int step = 1; step <= STEPS; step++) {
+        double largest = 0;
+        increment.value = step;
+        const char *function = tess_session_function(s, add, &increment, sizeof increment);
+        x = tess_map_elements(&(tess_apply){.function = function}, &x, 1);
+        tess_array *result = tess_max(x, TESS_AXES_ALL);
+
+        cr_assert_eq(tess_compute(result, &largest, sizeof largest), TESS_OK);
+
+        cr_assert(2 * largest == step * (step + 1));
+    }
+    cr_assert(calls < STEPS + 10, "the loop is recognized after a few steps: %d", (int)calls);
+    tess_session_close(s);
+}
+
 Test(api_unnamed, a_function_ends_with_its_session)
 {
     struct context context = {.factor = 2};
@@ -74,8 +114,8 @@ Test(api_unnamed, a_function_ends_with_its_session)
     tess_session *second = open_embedded(1);
     tess_array *x = scaled(tess_ones(first, TESS_SHAPE(4), TESS_CHUNKS(2), TESS_F64), &context);
     tess_array *copy = tess_array_copy_to(second, x, NULL);
-    cr_assert(tess_session_function(first, NULL, NULL) == NULL);
-    cr_assert(tess_session_function(NULL, scale, NULL) == NULL);
+    cr_assert(tess_session_function(first, NULL, NULL, 0) == NULL);
+    cr_assert(tess_session_function(NULL, scale, NULL, 0) == NULL);
 
     tess_session_close(first);
 
@@ -129,7 +169,7 @@ Test(api_unnamed, each_input_has_its_own_halo)
     const tess_halo after = {.after = 1, .boundary = TESS_BOUNDARY_CONSTANT, .value = 50};
     const tess_halo *halos[] = {&before, &after, NULL};
     tess_session *s = open_embedded(2);
-    const tess_apply apply = {.function = tess_session_function(s, combine, NULL)};
+    const tess_apply apply = {.function = tess_session_function(s, combine, NULL, 0)};
     for (int64_t chunk = 1; chunk <= 11; chunk++) {
         tess_array *x = tess_arange(s, 0, 11, 1, TESS_CHUNKS(chunk), TESS_F64);
         tess_array *const inputs[] = {x, tess_rechunk(x, TESS_CHUNKS(4)), x};
@@ -148,7 +188,7 @@ Test(api_unnamed, a_wrong_halo_names_its_input)
 {
     const tess_halo *halos[] = {NULL, &(tess_halo){.before = -1}};
     tess_session *s = open_embedded(1);
-    const tess_apply apply = {.function = tess_session_function(s, combine, NULL)};
+    const tess_apply apply = {.function = tess_session_function(s, combine, NULL, 0)};
     tess_array *x = tess_ones(s, TESS_SHAPE(4), TESS_CHUNKS(2), TESS_F64);
     tess_array *const inputs[] = {x, x};
 

@@ -265,6 +265,9 @@ c_functions_take_numbers(const tessera::array &x)
     const auto text = [&](tess_array *made) { return text_of({x.home(), made}); };
     const size_t size = 4;
     EXPECT(text(tess_multiply(x.get(), 0.5f)) == "[0.5 1.5 3. ]");
+#if defined(__FLT16_MANT_DIG__) && (defined(__clang__) || __GNUC__ >= 13)
+    EXPECT(text(tess_multiply(x.get(), static_cast<_Float16>(0.5))) == "[0.5 1.5 3. ]");
+#endif
     EXPECT(text(tess_subtract(size, tess_clip(x.get(), 0, 5L))) == "[ 3  1 -1]");
     EXPECT(text(tess_add(x.get(), std::complex<float>(0, 2))) == "[1.+2.j 3.+2.j 6.+2.j]");
     EXPECT(text(tess_where(tess_greater(x.get(), 2), true, false)) == "[False  True  True]");

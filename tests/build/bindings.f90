@@ -240,7 +240,7 @@ contains
         type(tess_apply) :: apply
         type(tess_array) :: y
         integer :: sums(5)
-        apply%function = tess_session_function(session, c_funloc(shift_and_add), c_loc(factor))
+        apply%function = tess_session_function(session, c_funloc(shift_and_add), c_loc(factor), c_sizeof(factor))
         y = tess_from_copy(session, [1, 2, 3, 4, 5], tess_chunks([2]))
         call expect(tess_get(tess_map_overlap_each(apply, [y, y], 2, [c_loc(halo), c_null_ptr]), sums) == TESS_OK, "get")
         call expect(all(sums == [21, 32, 43, 54, 15]), "a kernel with a context and halos")

@@ -53,18 +53,21 @@ tsi_operand_scalar(const struct tess_array *number, struct tess_array *partner)
                       : make_typed(session, TESS_U64, operand->whole);
 }
 
-// The last operand that is an array, or the first one that has failed. NULL if there is none.
+// The last operand that is an array, or the first one that has failed. If all are numbers, it is
+// the failed array that says so.
 static struct tess_array *
 find_partner(struct tess_array *const *operands, int count)
 {
     struct tess_array *partner = NULL;
+    bool are_numbers = true;
     for (int i = 0; i < count; i++) {
+        are_numbers = are_numbers && tsi_operand_is_number(operands[i]);
         if (operands[i] != NULL && !tsi_operand_is_number(operands[i]) &&
             (partner == NULL || partner->status == TESS_OK)) {
             partner = operands[i];
         }
     }
-    return partner;
+    return are_numbers ? tsi_node_of_numbers() : partner;
 }
 
 // Replaces the numbers among `operands`, and stores the scalars that have to be freed in `made`.

@@ -129,6 +129,9 @@ static struct tess_array *
 bad_function(struct tess_session *session, const struct tsi_call *call)
 {
     const tess_arguments *arguments = &call->arguments;
+    if (call->function == NULL) {
+        return tsi_node_fail(session, TESS_EINVAL, call->name, "the name of the function is NULL");
+    }
     if (!is_name(call->function) || (call->label != NULL && !is_name(call->label))) {
         return tsi_node_fail(session, TESS_EINVAL, call->name,
                              "the name of a function must be one line of 1 to %d bytes",

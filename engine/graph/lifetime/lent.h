@@ -22,7 +22,8 @@ struct tess_array *tsi_lent_adopt(struct tess_session *session, void *data, tess
 
 // Why an array with `needs_binding` is refused.
 #define TSI_LENT_UNBOUND_TEXT                                                                      \
-    "the array depends on a placeholder, which has values only during tess_prepared_run()"
+    "the array depends on a placeholder, which has values only during tess_prepared_run(); so do " \
+    "all random arrays after tess_random_seed_placeholder(), until tess_random_seed()"
 
 // The MEMORY of an array that tess_placeholder() has returned; NULL for any other array.
 const struct tess_array *tsi_lent_placeholder_memory(struct tess_array *x);

@@ -9,6 +9,7 @@
 
 #include "engine/base/hash.h"
 #include "engine/base/site.h"
+#include "engine/function/unnamed.h"
 #include "engine/graph/calls/call_words.h"
 #include "engine/graph/lifetime/owner.h"
 #include "engine/graph/loops/cut.h"
@@ -174,6 +175,9 @@ hash_step(const struct tess_array *node)
     const char *site = tsi_site_now();
     const char *line = site != NULL ? strrchr(site, ':') : NULL;
     const char *function = node->kind == TSI_NODE_CALL ? tsi_call_words_function(node) : NULL;
+    if (function != NULL && tsi_unnamed_is_name(function)) {
+        function = NULL; // each step of a loop may have another one
+    }
     const uint64_t stable =
         hash_text(hash_text(tsi_hash_add(1, operation << 8 | node->kind), line), function);
     return tsi_hash_add(stable, (uintptr_t)site) * STEP_BITS + stable % STEP_BITS;

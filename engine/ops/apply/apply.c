@@ -18,16 +18,18 @@
 
 const char *
 tess_session_function_guarded(tess_session *session, tess_status (*run)(tess_task *task),
-                              void *user, tess_function_guard *guard)
+                              void *context, size_t bytes, tess_function_guard *guard)
 {
-    const bool is_valid = tess_session_status(session) == TESS_OK && run != NULL;
-    return is_valid ? tsi_unnamed_add(&session->functions, run, user, guard) : NULL;
+    const bool is_valid =
+        tess_session_status(session) == TESS_OK && run != NULL && (context != NULL || bytes == 0);
+    return is_valid ? tsi_unnamed_add(&session->functions, run, context, bytes, guard) : NULL;
 }
 
 const char *
-tess_session_function(tess_session *session, tess_status (*run)(tess_task *task), void *user)
+tess_session_function(tess_session *session, tess_status (*run)(tess_task *task), void *context,
+                      size_t bytes)
 {
-    return tess_session_function_guarded(session, run, user, NULL);
+    return tess_session_function_guarded(session, run, context, bytes, NULL);
 }
 
 static int

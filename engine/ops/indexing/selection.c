@@ -4,6 +4,7 @@
 // it keeps, and then every chunk is thinned out where it is. Reductions need none of that.
 
 #include "engine/graph/constructors/selection.h"
+#include "engine/graph/arguments/operand.h"
 
 #include <math.h>
 #include <string.h>
@@ -332,10 +333,12 @@ assign_mask(struct tsi_builder *builder, tess_array *x, tess_array *mask, tess_a
 tess_array *(tess_assign_mask)(tess_array *x, tess_array *mask, tess_array *values, int axis)
 {
     struct tsi_builder builder;
-    tess_array *const operands[] = {x, mask,
-                                    tsi_selection_is(values) ? values->operand[0] : values};
-    const bool ok = tsi_builder_begin(&builder, operands, 3, "assign_mask") &&
-                    check_mask(&builder, x, mask, &axis);
+    const bool is_number = tsi_operand_is_number(values);
+    tess_array *const operands[] = {
+        x, mask, !is_number && tsi_selection_is(values) ? values->operand[0] : values};
+    const bool ok = tsi_builder_begin(&builder, operands, is_number ? 2 : 3, "assign_mask") &&
+                    check_mask(&builder, x, mask, &axis) &&
+                    (!is_number || tsi_builder_number(&builder, &values, x));
     return tsi_builder_end(
         &builder, ok ? assign_mask(&builder, x, tess_cast(mask, TESS_BOOL), values, axis) : NULL);
 }

@@ -28,6 +28,7 @@ tess_array *(tess_random_seed_placeholder)(tess_session *session)
     tess_array *seed =
         tess_placeholder(session, TESS_U64, TESS_SCALAR_SHAPE, NULL, TESS_CHUNKS_NONE);
     if (seed->status == TESS_OK) {
+        seed->memory.lease->is_seed = true;
         set_seed_input(session, seed);
     }
     return seed;

@@ -59,7 +59,7 @@ def test_an_embedded_session_is_one_worker():
 def test_a_function_without_a_name_is_refused_with_the_alternative(cluster):
     *_, session = cluster
     run = ctypes.CFUNCTYPE(ctypes.c_int, ctypes.c_void_p)(lambda task: 0)
-    apply = Apply(call("session_function", session, run, None, result=ctypes.c_char_p))
+    apply = Apply(call("session_function", session, run, None, 0, result=ctypes.c_char_p))
     mapped = call("map_blocks", ctypes.byref(apply), ctypes.byref(session.array([1.0])), 1)
     assert "map_blocks" in (message := text("array_error", mapped))
     assert "TESS_MODULE()" in message

@@ -97,7 +97,12 @@ def test_the_other_functions_take_numbers(session):
         cases[name] = (4, x), rest, getattr(np, name)(4, x)
     for name in "quantile", "nanquantile", "percentile", "nanpercentile":
         cases[name] = (x, 0.25), (ALL_AXES, 0), getattr(np, name)(x, 0.25)
-    assert {*cases, "divmod", "assign"} == OTHERS  # tests/api/test_operands.c has assign
+    assert {
+        *cases,
+        "divmod",
+        "assign",
+        "assign_mask",
+    } == OTHERS  # tests/api/test_operands.c has the last two
     for name, (values, rest, wanted) in cases.items():
         got = session.compute(name, *[operand(session, value) for value in values], *rest)
         np.testing.assert_allclose(got, wanted, rtol=1e-6, err_msg=name)
