@@ -515,8 +515,8 @@ plan_anew(struct tess_prepared *prepared, struct tess_future **future)
         prepared->uses_planned = tsi_substitute_seeds(prepared->planned, prepared->count,
                                                       &prepared->seeds, prepared->planned);
         if (!prepared->uses_planned) {
-            return tsi_compute_fail(prepared->session, TESS_ENOMEM, "prepared_run",
-                                    "out of memory");
+            tsi_compute_fail(prepared->session, TESS_ENOMEM, "prepared_run", "out of memory");
+            return TESS_ENOMEM;
         }
     }
     for (int i = 0; i < prepared->count; i++) {

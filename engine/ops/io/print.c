@@ -82,13 +82,15 @@ static tess_status
 compute_elements(struct printer *printer, tess_array *x)
 {
     if (printer->count > SHOWN_COUNT_MAX) {
-        return tsi_compute_fail(x->session, TESS_ELIMIT, "print",
-                                "more than 1048576 elements would be shown; print a slice");
+        tsi_compute_fail(x->session, TESS_ELIMIT, "print",
+                         "more than 1048576 elements would be shown; print a slice");
+        return TESS_ELIMIT;
     }
     const size_t bytes = (size_t)printer->count * tess_dtype_bytes(printer->wide);
     printer->elements = tsi_alloc(bytes);
     if (printer->elements == NULL) {
-        return tsi_compute_fail(x->session, TESS_ENOMEM, "print", "out of memory");
+        tsi_compute_fail(x->session, TESS_ENOMEM, "print", "out of memory");
+        return TESS_ENOMEM;
     }
     struct tsi_builder builder;
     const bool has_begun = tsi_builder_begin(&builder, &x, 1, "print");

@@ -86,7 +86,7 @@ formula(const struct tsi_drawing *drawing, enum tsi_distribution distribution, t
 // The call that samples, or that checks the parameters of a formula. `values` are NaN but for
 // constants.
 static tess_array *
-call_kernel(struct tsi_drawing *drawing, const struct tsi_distribution_row *row,
+call_kernel(const struct tsi_drawing *drawing, const struct tsi_distribution_row *row,
             tess_array *const *parameters, const double *values)
 {
     struct tsi_call_result result = {row->dtype, drawing->uniform->grid};
@@ -96,8 +96,9 @@ call_kernel(struct tsi_drawing *drawing, const struct tsi_distribution_row *row,
     }
     struct tsi_call_input inputs[TSI_DISTRIBUTION_PARAMETERS_MAX];
     int count = 0;
-    drawing->parameters.values = values;
-    drawing->parameters.count = TSI_DISTRIBUTION_PARAMETERS_MAX;
+    struct tsi_drawing with_values = *drawing;
+    with_values.parameters.values = values;
+    with_values.parameters.count = TSI_DISTRIBUTION_PARAMETERS_MAX;
     for (int i = 0; i < TSI_DISTRIBUTION_PARAMETERS_MAX; i++) {
         if (isnan(values[i])) {
             inputs[count++] = tsi_call_elements(tsi_array_rechunk(parameters[i], &result.grid));
@@ -105,7 +106,7 @@ call_kernel(struct tsi_drawing *drawing, const struct tsi_distribution_row *row,
     }
     const struct tsi_step step = {&tsi_draw_descriptor, .dtype = result.dtype,
                                   .grid = &result.grid};
-    return tsi_drawing_call(drawing, step, inputs, count);
+    return tsi_drawing_call(&with_values, step, inputs, count);
 }
 
 static tess_array *
