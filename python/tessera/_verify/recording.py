@@ -151,12 +151,14 @@ class Writer:
 
 
 def _summary_from(fields: dict[str, Any]) -> Summary:
-    return Summary(**fields | {"history": History(**fields.get("history", {}))})
+    fields = {**fields, "history": History(**fields.get("history", {}))}
+    return Summary(**fields)
 
 
 def _result_from(fields: dict[str, Any]) -> Result:
     parts = {name: _summary_from(summary) for name, summary in fields["parts"].items()}
-    return Result(**fields | {"parts": parts})
+    fields = {**fields, "parts": parts}
+    return Result(**fields)
 
 
 def _renumber_pages(result: Result) -> None:

@@ -288,7 +288,8 @@ def send(
         header["headers"] = _content.as_json(extra)
     if serializer == "pickle":
         header["pickled"], args, kwargs = _content.pickled((args, kwargs)), (), {}
-    result = submit(app, name, queue, (*_content.as_json((args, kwargs)), header), number)
+    args, kwargs = _content.as_json((args, kwargs))
+    result = submit(app, name, queue, (args, kwargs, header), number)
     result._id = None if given.get("alias") else own["id"]
     result.ignored = bool(header.get("ignore_result", task is not None and task.ignore_result))
     signals.after_task_publish.send(name, headers=headers, **told)

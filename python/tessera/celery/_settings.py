@@ -134,7 +134,7 @@ class Settings(MutableMapping[str, Any]):
     """Settings as keys and as attributes. Those that were assigned override those of a source."""
 
     def __init__(self, load: Callable[[], None]) -> None:
-        defaults = DEFAULTS | {"beat_schedule": {}}
+        defaults: dict[str, Any] = DEFAULTS | {"beat_schedule": {}}
         vars(self).update(_load=load, _defaults=defaults, _loaded={}, _assigned={})
 
     def _given(self) -> dict[str, Any]:
@@ -160,7 +160,7 @@ class Settings(MutableMapping[str, Any]):
         _current.plans.clear()
 
     def __iter__(self) -> Iterator[str]:
-        return iter(self._defaults | self._given())
+        yield from self._defaults | self._given()
 
     def __len__(self) -> int:
         return len(self._defaults | self._given())

@@ -49,9 +49,10 @@ def without_joining() -> contextlib.AbstractContextManager[None]:
 
 def with_autoretry(task: Any, run: Callable[..., Any], /, *args: Any, **kwargs: Any) -> Any:
     """Call the body of a task, and retry it for the exceptions of `autoretry_for`."""
+    passed_on: tuple[type[BaseException], ...] = (Ignore, Retry, *task.dont_autoretry_for)
     try:
         return run(*args, **kwargs)
-    except (Ignore, Retry, *task.dont_autoretry_for):
+    except passed_on:
         raise
     except tuple(task.autoretry_for) as error:
         options = dict(task.retry_kwargs or {})

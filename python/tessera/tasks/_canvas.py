@@ -243,8 +243,9 @@ class chain(Work):
         result = self.tasks[0].apply_async(args, kwargs, **options)
         # The chain's own countdown delays its start; that of a step follows the step before.
         later = {key: value for key, value in options.items() if key not in ("countdown", "eta")}
+        later["_flags"] = AFTER_INPUTS
         for part in self.tasks[1:]:
-            result = part.apply_async((result,), **later | {"_flags": AFTER_INPUTS})
+            result = part.apply_async((result,), **later)
         return result
 
 

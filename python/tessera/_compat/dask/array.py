@@ -107,7 +107,8 @@ def from_zarr(
 def asarray(a: Any, *args: Any, **options: Any) -> Any:
     """Like tessera.array.asarray, but an array in memory is copied by default."""
     if isinstance(a, (np.ndarray, list, tuple)) and not isinstance(a, np.memmap):
-        return da.asarray(a, *args, **{"copy": True} | options)
+        options.setdefault("copy", True)
+        return da.asarray(a, *args, **options)
     return da.asarray(a if "copy" in options else _own(a), *args, **options)
 
 

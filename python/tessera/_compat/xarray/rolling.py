@@ -175,7 +175,10 @@ def reduce(usual: Function, windows: Any, arguments: Options, options: Options) 
 
     `arguments` are those that it names, and `options` are the others.
     """
-    given = {**arguments, "numbagg_move_func": None}  # which xarray uses only in memory
+    given: dict[str, Any] = {
+        **arguments,
+        "numbagg_move_func": None,
+    }  # which xarray uses only in memory
     name = (given["array_agg_func"] or given["rolling_agg_func"]).__name__.strip("_")
     if (
         made := FastPath.ROLLING.choose(_in_engine, usual, windows, name, given, options)

@@ -36,7 +36,7 @@ class _Datasets(MutableMapping[Any, Any]):
         self._client._unpublish(name)
 
     def __iter__(self) -> Iterator[Any]:
-        return iter(self._client.list_datasets())
+        yield from self._client.list_datasets()
 
     def __len__(self) -> int:
         return len(self._client.list_datasets())

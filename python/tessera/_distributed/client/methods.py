@@ -84,8 +84,9 @@ class Work(Publishing):
         that run in this process, but not for those on the workers. If the setting "persist.wait"
         is false, it waits for nothing.
         """
+        options.setdefault("scheduler", self.get)
         with sessions.using(self.session):
-            return persist(collections, **{"scheduler": self.get} | options)[0]
+            return persist(collections, **options)[0]
 
     def get(self, dsk: Any, keys: Any, sync: bool = True, **options: Any) -> Any:
         """Compute keys of a Dask task graph, by running its tasks as delayed calls.

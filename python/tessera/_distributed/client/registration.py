@@ -76,7 +76,8 @@ class Registration(Lifecycle):
             waiting = _still_there(waiting, rows)
             reports = self._questions(method).ask_workers(Ask.PLUGIN_REPORT, waiting)
             for address, report in reports.items():
-                applied, failed = marshal.loads(report) if report else (-1, {})
+                state: Any = marshal.loads(report) if report else (-1, {})
+                applied, failed = state
                 if applied >= version:
                     errors[address] = failed.get(name)
             if not (waiting := [row for row in waiting if row["address"] not in errors]):

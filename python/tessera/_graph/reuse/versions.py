@@ -57,7 +57,8 @@ def _assign_version(handle: Any, state: State) -> Version | None:
     if not state.variables and not state.unknown:
         return None
     values = frozenset((key, id(x.owner), x.digest) for key, x in state.variables.items())
-    version = _versions.setdefault((values, *state.unknown), Version(state))
+    key: Any = (values, *state.unknown)
+    version = _versions.setdefault(key, Version(state))
     handle.versions[version.number] = version
     handle[:] = version.number.to_bytes(len(handle), sys.byteorder)
     return version
@@ -103,7 +104,8 @@ def checking_versions(arrays: Sequence[Any], how: Scheduling) -> Iterator[None]:
         yield
     finally:
         after = Inspector()
-        for version, handle in (current | earlier).items():
+        by_version: dict[Any, Any] = current | earlier
+        for version, handle in by_version.items():
             if version is not None:
                 version.accept_outputs(
                     before.state_of(handle.kernel), after.state_of(handle.kernel)

@@ -128,7 +128,7 @@ def in_local_parts(x: Any, key: Any, made: Any) -> Any:
     if tuple(map(total, parts)) != made.shape or made.npartitions <= beside * made.numblocks[axis]:
         return made
     ends = np.cumsum(chunks[axis])
-    runs = 1 + np.count_nonzero(np.diff(np.searchsorted(ends, index % ends[-1], "right")))
+    runs: Any = 1 + np.count_nonzero(np.diff(np.searchsorted(ends, index % ends[-1], "right")))
     is_local = max(runs, len(parts[axis])) <= max(
         len(ends), made.nbytes // beside // SMALL_CHUNK_BYTES
     )

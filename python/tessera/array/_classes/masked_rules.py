@@ -64,8 +64,8 @@ DOMAINS: dict[str, tuple[Function, int]] = {
     "atanh": (lambda x: (x < -1 + 1e-15) | (x > 1 - 1e-15), 0),
     "i0": (_is_not_finite, 0),  # whose formula divides
     "sqrt": (lambda x: x < 0, 0),
-    **dict.fromkeys(("log", "log10", "log2"), (lambda x: x <= 0, 1)),
-    **dict.fromkeys(("divide", "floor_divide", "fmod", "remainder"), (_is_tiny_divisor, 1)),
+    **{name: (lambda x: x <= 0, 1) for name in ("log", "log10", "log2")},
+    **{name: (_is_tiny_divisor, 1) for name in ("divide", "floor_divide", "fmod", "remainder")},
 }
 
 # The operators that numpy.ma defines itself, and whether they mask results that are not finite.

@@ -63,7 +63,7 @@ def _scaled(name: str, counts: Any, number: Any) -> Any:
 
 
 # By the name of an operation: what it makes of the counts of operands that are all times.
-OF_TIMES: dict[str, Rule] = {
+OF_TIMES: dict[str, Any] = {
     **{name: _propagating(name) for name in ("add", "subtract", "maximum")},
     **{name: _comparing(name) for name in ("less", "less_equal", "greater", "greater_equal")},
     **{name: FUNCTIONS[name] for name in ("negative", "positive", "abs", "sign", "minimum")},

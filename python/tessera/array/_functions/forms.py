@@ -35,7 +35,7 @@ class Known(NamedTuple):
 _known: dict[Hashable, Known] = {}
 
 
-def _form_of_argument(arg: Any, arrays: Sequence[Any], is_operand: bool) -> Hashable:
+def _form_of_argument(arg: Any, arrays: Sequence[Any], is_operand: bool) -> Any:
     """Raises TypeError for an argument that has no form."""
     if isinstance(arg, _core.Array):
         if not is_operand and arg._is_counted and arg.dtype_name != "bool":

@@ -30,7 +30,7 @@ from tessera.array._functions.origins import Function, Operation
 _kernels = weakref.WeakValueDictionary[Hashable, Any]()
 
 
-def _key(value: Any, of_object: Callable[[Any], Hashable]) -> Hashable:
+def _key(value: Any, of_object: Callable[[Any], Hashable]) -> Any:
     kind = type(value)
     if kind in SCALARS or value is ... or isinstance(value, np.dtype):
         if kind in (str, bytes):
@@ -44,7 +44,7 @@ def _key(value: Any, of_object: Callable[[Any], Hashable]) -> Hashable:
     return of_object(value)
 
 
-def _of_argument(value: Any) -> Hashable:
+def _of_argument(value: Any) -> Any:
     if type(value) is Captured:  # an unchanged array has the same snapshot
         return _key(value.snapshot, _of_argument)
     if isinstance(value, Reference):

@@ -151,7 +151,7 @@ def _parts(value: Any) -> Any:
     return None
 
 
-def fingerprint(value: Any, seen: dict[int, Any] | None = None) -> Hashable:
+def fingerprint(value: Any, seen: dict[int, Any] | None = None) -> Any:
     """Return a key that is equal for values that the interpreter treats alike, or raise Unique."""
     kind, seen = type(value), {} if seen is None else seen
     if kind is int:  # Python refuses to print very long ones

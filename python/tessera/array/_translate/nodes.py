@@ -330,7 +330,9 @@ def topological_order(roots: Sequence[Node]) -> list[Node]:
 def _with_leading_axes(node: Node, operands: list[Node], loop: Shape) -> Node:
     added, shape, detail = len(loop), (*loop, *node.shape), node.detail
     if node.kind is Kind.VIEW:
-        axis_maps = [(None if axis is None else axis + added, *rest) for axis, *rest in detail]
+        axis_maps: list[Any] = [
+            (None if axis is None else axis + added, *rest) for axis, *rest in detail
+        ]
         return view(operands[0], [*identity(added), *axis_maps], shape)
     if node.kind is Kind.RESHAPE:
         return reshaped(operands[0], shape)

@@ -18,7 +18,7 @@ COMMON_FILL_VALUES = (-999, -9999, 1e20, 9.969209968386869e36)
 _verdicts: dict[Hashable, bool] = {}
 
 
-def passes(key: Hashable | type, probe: Callable[[], bool]) -> bool:
+def passes(key: Any, probe: Callable[[], bool]) -> bool:
     """Return the result of `probe`, which runs once for each `key`. An error counts as false."""
     if (verdict := _verdicts.get(key)) is None:
         try:

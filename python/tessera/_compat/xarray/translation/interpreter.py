@@ -414,4 +414,5 @@ class Labelled(Interpreter):
             return super().items(value)
         obj = self._held(value).target
         require(type(obj) is xarray.Dataset, f"iterates over a {type(obj).__name__}")
-        return iter(concrete(list(obj)))
+        names: list[Any] = concrete(list(obj))
+        return iter(names)

@@ -11,7 +11,7 @@ from __future__ import annotations
 from collections.abc import Callable, Hashable, Mapping, Sequence
 from functools import partial
 from itertools import accumulate
-from typing import TYPE_CHECKING, Any
+from typing import TYPE_CHECKING, Any, cast
 
 import numpy as np
 
@@ -251,7 +251,7 @@ def apply_to_chunks(
     maker.inputs = [with_name(unless_confirmed(x.copy()), given_name(x)) for x, _ in inputs]
     if type(calls := next(iter(getattr(kernel, "args", ())), None)) is Calls:
         maker.inputs += [calls.origins[number] for number in calls.reads[-1]]
-    return made
+    return cast("Array", made)
 
 
 def _is_removable(x: Any) -> bool:

@@ -208,7 +208,7 @@ class ForeignDataset:
         if source is not None:
             known |= {"shape": tuple(source.shape), "dtype": source.dtype}
         order = {"members": tuple(sorted(members)), "ordered_members": members}
-        told = UNDESCRIBED | known | told | order | {"encoding": {}}
+        told = {**UNDESCRIBED, **known, **told, **order, "encoding": {}}
         if self.decode_cf and source is not None and source.dtype.kind in "iuf":
             told["attrs"], told["encoding"] = without_packing(told["attrs"], source.dtype)
         return told

@@ -71,7 +71,7 @@ class Region:
         self.spans: dict[int, tuple[int, int]] = {}  # start and step, by the target's axis
         if not shape:
             return
-        sizes = [None] * len(self._entries) if known is None else known
+        sizes: Any = [None] * len(self._entries) if known is None else known
         grows, needs = _growing_axes(target, len(sizes)), iter(shape)
         for axis, (entry, size) in enumerate(zip(self._entries, sizes, strict=False)):
             if isinstance(entry, slice):

@@ -152,7 +152,7 @@ class _Buffers(MutableMapping[str, Any]):
         del self.mapping[key]
 
     def __iter__(self) -> Iterator[str]:
-        return iter(self.mapping)
+        yield from self.mapping
 
     def __len__(self) -> int:
         return len(self.mapping)

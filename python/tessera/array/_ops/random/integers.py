@@ -75,7 +75,7 @@ class IntegerDistributions(Distributions):
         (1, 6)
         """
         low, high = (0, low) if high is None else (low, high)
-        kind = np.dtype(dtype)
+        kind: np.dtype[Any] = np.dtype(dtype)
         if kind.kind not in "biu":
             raise TypeError(f"integers: {kind} is not an integer type")
         least, most = (0, 1) if kind.kind == "b" else (np.iinfo(kind).min, np.iinfo(kind).max)

@@ -53,6 +53,7 @@ def _add_dict(table: ChunkTable, array: Any, path: str, system: Any) -> None:
         if isinstance(value := references.get(key), (str, bytes)):
             table.add_inline(chunk, _content(value))
         elif value is not None:
+            location: Any
             location, offset, length = value if len(value) > 1 else (*value, 0, WHOLE_FILE)
             if len(value) > 1 and length < 0:
                 raise ValueError(f"the reference {key} has a negative length")
