@@ -7,7 +7,7 @@ import dask.array as da
 import numpy as np
 from scipy.special import expit
 
-FEATURES, CHUNK_ROWS, STEPS = 32, 16384, 7
+FEATURES, CHUNK_ROWS, STEPS = 32, 65536, 7
 
 
 def make_input(features: str, labels: str, rows: int) -> None:
