@@ -128,7 +128,11 @@ def differences(theirs, ours):
             continue
         if kind in POSITIONAL and place >= len(positions) and Parameter.VAR_POSITIONAL not in kinds:
             yield name, "is not positional"
-        elif kind in POSITIONAL and place < len(positions) and positions[place] != name:
+        elif (
+            kind in POSITIONAL
+            and kind in NAMED
+            and positions[place : place + 1] not in ([], [name])
+        ):
             yield name, f"is in the place of {positions[place]}"
         elif kind in NAMED and name not in named and Parameter.VAR_KEYWORD not in kinds:
             yield name, "is not a keyword"

@@ -121,7 +121,7 @@ tsi_function_abut(tess_task *task)
     enum {
         BLOCK_BYTES = 16 << 10
     }; // of the result, which all inputs fill while it is in the cache
-    struct tsi_rows out;
+    struct tsi_rows out = {0};
     struct tsi_rows parts[TESS_INPUTS_MAX];
     bool fits = tsi_rows_of(task, &task->results[0], &out);
     int64_t length = 0;

@@ -39,6 +39,7 @@ from tessera.array._base.missing import attribute_error
 __all__ = [
     "asanyarray",
     "asarray",
+    "concat",
     "empty_like",
     "eye",
     "from_array",
@@ -122,9 +123,22 @@ from_array = with_positions(
 )
 
 
-def eye(N: int, chunks: Any = "auto", M: int | None = None, k: int = 0, dtype: Any = float) -> Any:
+def concat(seq: Any, axis: int | None = 0, allow_unknown_chunksizes: bool = False) -> Any:
+    """Dask's `concat` has the parameters of `concatenate`, and not those of the array API."""
+    return da.concatenate(seq, axis, allow_unknown_chunksizes)
+
+
+def eye(
+    N: int,
+    chunks: Any = "auto",
+    M: int | None = None,
+    k: int = 0,
+    dtype: Any = float,
+    *,
+    device: str | None = None,
+) -> Any:
     """Like tessera.array.eye, with Dask's order of parameters."""
-    return da.eye(N, M, k, dtype, chunks)
+    return da.eye(N, M, k, dtype, chunks, device=device)
 
 
 def register_chunk_type(type: type) -> None:
