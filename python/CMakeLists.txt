@@ -3,6 +3,12 @@
 # tessera._core, the extension of the Python package. It is linked with libtessera.so, which lies
 # beside it both in the build tree and in the installed package.
 
+# The tests load one extension into several releases of Python. It runs on none that is older than its
+# headers, so they take those of the oldest supported release if the system has them.
+if(TESSERA_TESTS AND NOT DEFINED Python3_EXECUTABLE AND EXISTS /usr/bin/python3.11
+   AND EXISTS /usr/include/python3.11/Python.h)
+    set(Python3_EXECUTABLE /usr/bin/python3.11)
+endif()
 find_package(Python3 3.11 REQUIRED COMPONENTS Interpreter)
 
 # A free-threaded interpreter has no stable ABI, and older releases of CMake miss its headers.

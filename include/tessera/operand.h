@@ -34,13 +34,13 @@ typedef struct tess_operand {
     tess_dtype kind; // TESS_BOOL, TESS_I64, TESS_U64, TESS_F64 or TESS_C128
     uint64_t whole;
     double real;
-    double imaginary;
+    double imag;
 } tess_operand;
 
 static inline tess_array *
-tess_operand_in(tess_operand *room, tess_dtype kind, uint64_t whole, double real, double imaginary)
+tess_operand_in(tess_operand *room, tess_dtype kind, uint64_t whole, double real, double imag)
 {
-    const tess_operand operand = {kind, whole, real, imaginary};
+    const tess_operand operand = {kind, whole, real, imag};
     *room = operand;
     return (tess_array *)((uintptr_t)room + 1);
 }

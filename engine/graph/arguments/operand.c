@@ -21,7 +21,7 @@ static struct tess_array *
 make_complex(struct tess_session *session, const tess_operand *operand)
 {
     struct tess_array *real = (tess_scalar)(session, operand->real);
-    struct tess_array *imaginary = (tess_scalar)(session, operand->imaginary);
+    struct tess_array *imaginary = (tess_scalar)(session, operand->imag);
     struct tess_array *scalar = (tess_complex)(real, imaginary);
     tess_array_free(real);
     tess_array_free(imaginary);

@@ -37,7 +37,7 @@ class Operand(ctypes.Structure):
         ("kind", ctypes.c_int),
         ("whole", ctypes.c_uint64),
         ("real", ctypes.c_double),
-        ("imaginary", ctypes.c_double),
+        ("imag", ctypes.c_double),
     )
 
 
