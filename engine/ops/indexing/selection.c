@@ -4,13 +4,13 @@
 // it keeps, and then every chunk is thinned out where it is. Reductions need none of that.
 
 #include "engine/graph/constructors/selection.h"
-#include "engine/graph/arguments/operand.h"
 
 #include <math.h>
 #include <string.h>
 
 #include "engine/graph/arguments/axes.h"
 #include "engine/graph/arguments/broadcast.h"
+#include "engine/graph/arguments/operand.h"
 #include "engine/graph/calls/call_words.h"
 #include "engine/graph/lifetime/owner.h"
 #include "engine/graph/session.h"

@@ -175,10 +175,8 @@ def reduce(usual: Function, windows: Any, arguments: Options, options: Options) 
 
     `arguments` are those that it names, and `options` are the others.
     """
-    given: dict[str, Any] = {
-        **arguments,
-        "numbagg_move_func": None,
-    }  # which xarray uses only in memory
+    # xarray uses numbagg only in memory.
+    given: dict[str, Any] = {**arguments, "numbagg_move_func": None}
     name = (given["array_agg_func"] or given["rolling_agg_func"]).__name__.strip("_")
     if (
         made := FastPath.ROLLING.choose(_in_engine, usual, windows, name, given, options)
