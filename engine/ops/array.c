@@ -253,16 +253,11 @@ tess_array *
 tsi_array_values(struct tsi_builder *builder, tess_array *values, tess_dtype dtype,
                  tess_shape shape)
 {
-    int64_t number = 0;
-    if (builder->has_numbers && values->kind == TSI_NODE_CONST && values->dtype == TESS_U64 &&
-        values->constant.bits > INT64_MAX && values->grid.ndim == 0 && dtype > TESS_BOOL &&
-        dtype < TESS_U64) {
-        return tsi_builder_fail(builder, NULL, TESS_EOVERFLOW, "%llu does not fit in %s",
-                                (unsigned long long)values->constant.bits, tess_dtype_name(dtype));
-    }
+    struct tsi_integer number = {0};
     if (builder->has_numbers && !tsi_cast_holds(values, dtype, &number)) {
-        return tsi_builder_fail(builder, NULL, TESS_EOVERFLOW, "%lld does not fit in %s",
-                                (long long)number, tess_dtype_name(dtype));
+        return tsi_builder_fail(builder, NULL, TESS_EOVERFLOW, "%s%llu does not fit in %s",
+                                number.is_negative ? "-" : "", (unsigned long long)number.magnitude,
+                                tess_dtype_name(dtype));
     }
     while (values->grid.ndim > shape.ndim && values->grid.axis[0].size == 1) {
         values = tess_slice(values, TESS_INDEX(TESS_AT(0)));

@@ -132,8 +132,8 @@ TESS_API tess_array *tess_trunc(tess_array *x);
 TESS_API tess_array *tess_round(tess_array *x);
 
 // Limits `x` to the range from `low` to `high`. Returns `high` where `low` exceeds `high`, and NaN
-// where any operand is NaN. An integer limit must fit in the dtype of `x`. For a single limit, use
-// tess_maximum() or tess_minimum().
+// where any operand is NaN. A lower limit below the range of an integer dtype has no effect, and
+// neither has an upper limit above it. For a single limit, use tess_maximum() or tess_minimum().
 TESS_API tess_array *tess_clip(tess_array *x, tess_array *low, tess_array *high);
 
 // Returns the square root, correctly rounded.

@@ -12,9 +12,8 @@
 //
 // A number is like a Python number in NumPy: only its kind matters (bool, integer, real or
 // complex), and the array decides the precision. A float32 array times 2.0 is float32, and an int8
-// array plus 300 fails with TESS_EOVERFLOW. An integer above INT64_MAX counts as real beside a
-// floating-point array, and otherwise as uint64. C++ cannot tell a literal zero of type
-// long, such as `0L` or `(int64_t)0`, from NULL, so write `0`.
+// array plus 300 fails with TESS_EOVERFLOW. C++ cannot tell a literal zero of type long, such as
+// `0L` or `(int64_t)0`, from NULL, so write `0`.
 //
 // The macros of these functions do the conversion, unless an argument has a comma outside
 // parentheses. A call through a function pointer takes only arrays, such as those of tess_scalar().

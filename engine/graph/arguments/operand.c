@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// A number becomes a weak scalar, unless it is a bool or does not fit in int64.
+// A number becomes a weak scalar, unless it is a bool.
 
 #include "engine/graph/arguments/operand.h"
 
@@ -12,7 +12,12 @@ static struct tess_array *
 make_typed(struct tess_session *session, tess_dtype dtype, uint64_t bits)
 {
     const struct tess_array draft = {
-        .name = "scalar", .kind = TSI_NODE_CONST, .dtype = dtype, .constant = {bits}};
+        .name = "scalar",
+        .kind = TSI_NODE_CONST,
+        .dtype = dtype,
+        .weak = dtype != TESS_BOOL,
+        .constant = {bits},
+    };
     struct tess_array *bad = tsi_node_bad_session(session, draft.name);
     return tsi_owner_give(bad != NULL ? bad : tsi_node_make(session, &draft));
 }
@@ -48,9 +53,7 @@ tsi_operand_scalar(const struct tess_array *number, struct tess_array *partner)
     if (operand->kind == TESS_I64 || operand->whole <= INT64_MAX) {
         return (tess_scalar_int)(session, (int64_t)operand->whole);
     }
-    const bool is_inexact = partner->dtype >= TESS_F32;
-    return is_inexact ? (tess_scalar)(session, (double)operand->whole)
-                      : make_typed(session, TESS_U64, operand->whole);
+    return make_typed(session, TESS_U64, operand->whole);
 }
 
 // The last operand that is an array, or the first one that has failed. If all are numbers, it is

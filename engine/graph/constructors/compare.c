@@ -128,12 +128,12 @@ tsi_compare_integers(enum tsi_op op, struct tess_array *const *operands,
     const int weak = operands[0]->weak ? 0 : 1;
     const struct tess_array *scalar = operands[weak];
     if (scalar->weak && scalar->kind == TSI_NODE_CONST) {
-        int64_t value = 0;
+        struct tsi_integer value = {0};
         if (tsi_cast_holds(scalar, operands[1 - weak]->dtype, &value)) {
             return NULL;
         }
         return constant(scalar->session, tsi_op_row(op)->name, TESS_BOOL,
-                        holds(op, (value < 0) == (weak == 0)), grid);
+                        holds(op, value.is_negative == (weak == 0)), grid);
     }
     const tess_dtype met = tess_dtype_promote(operands[0]->dtype, operands[1]->dtype);
     if (tsi_dtype_kind(met) == TSI_KIND_FLOAT) {

@@ -6,6 +6,7 @@
 #include "engine/graph/constructors/elementwise.h"
 
 #include <inttypes.h>
+#include <math.h>
 
 #include "engine/graph/arguments/broadcast.h"
 #include "engine/graph/constructors/compare.h"
@@ -33,17 +34,40 @@ refuse_dtype(enum tsi_op op, struct tess_array *const *operands, int count, tess
                          tess_dtype_name(met));
 }
 
+// Whether operand `index` is a limit of `clip` that no element of `dtype` can pass: a lower one
+// below its range, or an upper one above it. As in NumPy, such a limit has no effect.
+static bool
+is_open_limit(enum tsi_op op, int index, const struct tess_array *x, tess_dtype dtype)
+{
+    struct tsi_integer value = {0};
+    return op == TSI_OP_CLIP && index > 0 && !tsi_cast_holds(x, dtype, &value) &&
+           value.is_negative == (index == 1);
+}
+
+// The lowest or the highest value of an integer dtype.
+static struct tess_array *
+end_of_range(const struct tess_array *limit, tess_dtype dtype, bool is_lowest)
+{
+    struct tess_array draft = *limit;
+    draft.dtype = dtype;
+    draft.weak = false;
+    draft.constant = tsi_scalar_from_f64(dtype, is_lowest ? -HUGE_VAL : HUGE_VAL);
+    return tsi_node_make(limit->session, &draft);
+}
+
 // A failed array if a weak integer is among the operands that `dtype` does not hold.
 static struct tess_array *
 refuse_weak(enum tsi_op op, struct tess_array *const *operands, int count, tess_dtype dtype)
 {
     for (int i = first_value(op); i < count; i++) {
-        int64_t value = 0;
-        if (!tsi_cast_holds(operands[i], dtype, &value)) {
+        struct tsi_integer value = {0};
+        if (!tsi_cast_holds(operands[i], dtype, &value) &&
+            !is_open_limit(op, i, operands[i], dtype)) {
             char text[TSI_OPERANDS_TEXT_MAX];
             return tsi_node_fail(operands[0]->session, TESS_EOVERFLOW, tsi_op_row(op)->name,
-                                 "%s: the scalar %" PRId64 " is out of the range of %s",
-                                 tsi_broadcast_text(text, operands, count), value,
+                                 "%s: the scalar %s%" PRIu64 " is out of the range of %s",
+                                 tsi_broadcast_text(text, operands, count),
+                                 value.is_negative ? "-" : "", value.magnitude,
                                  tess_dtype_name(dtype));
         }
     }
@@ -68,7 +92,9 @@ bring(const struct tess_array *draft, struct tess_array *const *operands, tess_d
 {
     for (int i = 0; i < draft->operand_count; i++) {
         const tess_dtype dtype = i < first_value(draft->op) ? TESS_BOOL : compute;
-        struct tess_array *x = tsi_cast_to(operands[i], dtype);
+        struct tess_array *x = is_open_limit(draft->op, i, operands[i], dtype)
+                                   ? end_of_range(operands[i], dtype, i == 1)
+                                   : tsi_cast_to(operands[i], dtype);
         if (x->status == TESS_OK) {
             x = tsi_view_repeat(x, &draft->grid, "broadcast_to");
         }

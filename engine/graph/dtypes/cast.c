@@ -95,14 +95,16 @@ tsi_cast_truth(struct tess_array *x)
     return tsi_node_make(x->session, &draft);
 }
 
-// Where operands meet of which either all are weak or none is; TESS_NONE if there are none.
+// Where operands meet of which either all are weak or none is; TESS_NONE if there are none. A weak
+// integer counts as int64, even if only uint64 can hold it.
 static tess_dtype
 meet_of(struct tess_array *const *operands, int count, bool weak)
 {
     tess_dtype met = TESS_NONE;
     for (int i = 0; i < count; i++) {
         if (operands[i]->weak == weak) {
-            const tess_dtype dtype = operands[i]->dtype;
+            const bool is_large = weak && operands[i]->dtype == TESS_U64;
+            const tess_dtype dtype = is_large ? TESS_I64 : operands[i]->dtype;
             met = met == TESS_NONE ? dtype : tess_dtype_promote(met, dtype);
         }
     }
@@ -137,19 +139,29 @@ tsi_cast_meet(struct tess_array *const *operands, int count)
     return weak;
 }
 
-bool
-tsi_cast_holds(const struct tess_array *x, tess_dtype dtype, int64_t *value)
+static bool
+is_integer(tess_dtype dtype)
 {
     const enum tsi_dtype_kind kind = tsi_dtype_kind(dtype);
-    const bool is_weak_integer =
-        x->weak && x->kind == TSI_NODE_CONST && tsi_dtype_kind(x->dtype) == TSI_KIND_SIGNED;
-    if (!is_weak_integer || (kind != TSI_KIND_SIGNED && kind != TSI_KIND_UNSIGNED)) {
+    return kind == TSI_KIND_SIGNED || kind == TSI_KIND_UNSIGNED;
+}
+
+static struct tsi_integer
+integer_of(tess_dtype dtype, struct tsi_scalar scalar)
+{
+    const bool is_negative =
+        tsi_dtype_kind(dtype) == TSI_KIND_SIGNED && signed_value(dtype, scalar) < 0;
+    return (struct tsi_integer){is_negative, is_negative ? 0 - (uint64_t)signed_value(dtype, scalar)
+                                                         : scalar.bits};
+}
+
+bool
+tsi_cast_holds(const struct tess_array *x, tess_dtype dtype, struct tsi_integer *value)
+{
+    if (!x->weak || x->kind != TSI_NODE_CONST || !is_integer(x->dtype) || !is_integer(dtype)) {
         return true;
     }
-    *value = signed_value(x->dtype, x->constant);
-    const struct tsi_scalar kept = tsi_scalar_from_i64(dtype, *value);
-    if (kind == TSI_KIND_UNSIGNED) {
-        return *value >= 0 && kept.bits == (uint64_t)*value;
-    }
-    return signed_value(dtype, kept) == *value;
+    *value = integer_of(x->dtype, x->constant);
+    const struct tsi_integer kept = integer_of(dtype, convert(x->constant, x->dtype, dtype));
+    return kept.is_negative == value->is_negative && kept.magnitude == value->magnitude;
 }

@@ -22,8 +22,14 @@ struct tess_array *tsi_cast_truth(struct tess_array *x);
 // The dtype in which `count` sound operands meet.
 tess_dtype tsi_cast_meet(struct tess_array *const *operands, int count);
 
+// An integer in the range of int64 or of uint64.
+struct tsi_integer {
+    bool is_negative;
+    uint64_t magnitude;
+};
+
 // Whether `x` may become `dtype` without being asked: false only for a weak integer that an integer
 // type `dtype` does not hold; then `*value` is the integer.
-bool tsi_cast_holds(const struct tess_array *x, tess_dtype dtype, int64_t *value);
+bool tsi_cast_holds(const struct tess_array *x, tess_dtype dtype, struct tsi_integer *value);
 
 #endif

@@ -53,6 +53,7 @@ def operand(session, value):
     if isinstance(value, np.ndarray):
         return session.array(value)
     kind = {bool: "?", int: "i8", float: "f8", complex: "c16"}[type(value)]
+    kind = "u8" if kind == "i8" and value >= 2**63 else kind
     whole = value if isinstance(value, int) else 0
     session.lent.append(room := Operand(DTYPES.index(kind), whole, value.real, value.imag))
     return Handle(ctypes.addressof(room) + 1)
@@ -119,3 +120,36 @@ def test_an_integer_that_does_not_fit_is_refused_but_compared(session):
     small = session.array(np.array([1, 2], "i1"))
     assert call("array_status", call("add", small, operand(session, 300)), result=ctypes.c_int)
     assert session.compute("less", small, operand(session, 300)).all()
+
+
+def outcome(call):
+    """A result, or the class of its error, which is the same for NumPy and for the library."""
+    try:
+        with np.errstate(all="ignore"):
+            return call()
+    except LibraryError as error:
+        return OverflowError if "TESS_EOVERFLOW" in str(error) else TypeError
+    except (OverflowError, TypeError) as error:
+        return OverflowError if isinstance(error, OverflowError) else TypeError
+
+
+def assert_like_numpy(session, name, *values):
+    got = outcome(lambda: session.compute(name, *[operand(session, value) for value in values]))
+    wanted = outcome(lambda: getattr(np, name)(*values))
+    if isinstance(got, type) or isinstance(wanted, type):
+        assert got is wanted, values
+    else:
+        np.testing.assert_array_equal(got, wanted, strict=True, err_msg=str(values))
+
+
+@pytest.mark.parametrize("name", ["add", "maximum", "divide", "bitwise_or", "less", "equal"])
+def test_an_integer_beyond_int64_is_a_python_integer_too(session, name):
+    for dtype, number, order in itertools.product(TYPES[:-2], [2**63, 2**64 - 1], [1, -1]):
+        assert_like_numpy(session, name, *(np.array([1, 2, 5]).astype(dtype), number)[::order])
+
+
+@pytest.mark.parametrize("dtype", ["i1", "u1", "i4", "i8", "u8"])
+def test_limits_of_clip_may_lie_beyond_the_dtype(session, dtype):
+    x = np.array([np.iinfo(dtype).min, 1, 9, np.iinfo(dtype).max], dtype)
+    for low, high in itertools.product([-(2**63), -300, -1, 3, 300], [-1, 5, 300, 2**64 - 1]):
+        assert_like_numpy(session, "clip", x, low, high)
