@@ -67,7 +67,8 @@ def _on_sample(
     func: Callable[..., Any], inputs: Sequence[Any], kwargs: Mapping[str, Any], length: int
 ) -> Any:
     def sample(obj: Any) -> Any:
-        corner = obj.isel(dict.fromkeys(obj.dims, slice(length)))
+        # Like the blocks, the sample has no encodings. Those of an input may not suit the result.
+        corner = obj.isel(dict.fromkeys(obj.dims, slice(length))).drop_encoding()
         return with_arrays_changed(_sample, corner)
 
     return func(*(sample(x) if isinstance(x, LABELLED) else x for x in inputs), **kwargs)
@@ -95,7 +96,7 @@ def _widened(template: Any, sample: Callable[[int], Any]) -> Any:
         for name in exact:
             variable, found = frame.variables[name], made[name].dtype
             if variable.dtype.kind in "biu" and found.kind in "biufc":
-                frame[name] = frame[name].astype(np.result_type(variable.dtype, found))
+                variable._data = variable.astype(np.result_type(variable.dtype, found))._data
             elif variable.dtype.kind != found.kind:
                 variable._data = np.broadcast_to(np.zeros((), found), variable.shape)
     return frame
@@ -127,7 +128,7 @@ def _inferred(func: Callable[..., Any], inputs: Sequence[Any], kwargs: Mapping[s
     for name, one in found.coords.items():
         own = coords.get(name, one.variable) if name in found.xindexes else grown(one.variable)
         kept[name] = own.copy(deep=False)
-        kept[name].attrs = one.attrs
+        kept[name].attrs, kept[name].encoding = one.attrs, one.encoding
     plain = {name: kept.pop(name) for name in list(kept) if name not in found.xindexes}
     whole = xarray.Dataset({k: grown(v.variable) for k, v in found.items()}, kept, found.attrs)
     whole = _with_plain_coords(whole, plain)
@@ -355,7 +356,9 @@ def map_blocks(
     expected = _Expected(frame, out_chunks)
     call = func, inputs, kwargs, chunks, expected
     made = (_on_chunks(*call) or _by_calls(*call)) if expected.lazy else []
-    result = frame.copy(deep=False)
+    # As in xarray, the coordinates come first, and the dataset has no encoding of its own.
+    result = xarray.Dataset(coords=frame.coords, attrs=frame.attrs)
+    result = result.assign({name: one.variable for name, one in frame.items()}).copy(deep=False)
     for name, data in zip(expected.lazy, made, strict=True):
         result.variables[name]._data = data
     return result[DATA].rename(template.name) if isinstance(template, xarray.DataArray) else result
