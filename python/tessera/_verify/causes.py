@@ -65,10 +65,10 @@ def named_parts(name: str, value: Any) -> Iterator[tuple[str, Any]]:
 
 
 def _known_in(frames: Frames) -> Iterator[str]:
-    running = {(package, frame.f_code.co_name): frame for package, frame in frames}
+    running = {f"{package}.{frame.f_code.co_name}": frame for package, frame in frames}
     for difference in known.DIFFERENCES:
-        frame = running.get(difference.function)
-        if frame is not None and difference.applies(frame.f_locals):
+        found = (running[name] for name in difference.functions if name in running)
+        if any(difference.applies(frame.f_locals) for frame in found):
             yield difference.name
 
 

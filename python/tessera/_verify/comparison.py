@@ -13,7 +13,7 @@ from typing import Any, NamedTuple
 from tessera._verify import differences, known, leftovers
 from tessera._verify.differences import Tolerance, Tolerated
 from tessera._verify.files import UNKNOWN_FORMAT
-from tessera._verify.recording import FILL_VALUE, TRAITS, Recording, Result, Summary
+from tessera._verify.recording import TRAITS, Recording, Result, Summary, reduce_to_version_1
 from tessera._verify.summaries import NoSummaryError
 
 CANDIDATES = 64  # how many unordered results are tried as the partner of one
@@ -108,7 +108,9 @@ def _compare_contents(name: str, dask: Result, tessera: Result, tolerance: Toler
     theirs, ours = dask.parts[name], tessera.parts[name]
     text = differences.of_types(theirs, ours)
     if not text:
-        return _compare_values(theirs, ours, dask, tolerance)
+        remark = _compare_values(theirs, ours, dask, tolerance)
+        shift = remark.verdict is Verdict.EQUAL and differences.of_index(name, theirs, ours)
+        return _Remark(Verdict.DIFFERENT, shift) if shift else remark
     if is_by_chance and theirs.dtype[:2] == "<U":  # the dtype of a string depends on its length
         return _Remark(Verdict.NOT_COMPARED, text)
     if differences.have_same_elements(theirs, ours) and not dask.is_random:
@@ -197,10 +199,11 @@ def _in_any_order(dask: list[Result], tessera: list[Result], tolerance: Toleranc
 
 
 def _by_site(recording: Recording, shared_files: set[str]) -> dict[Any, list[Result]]:
-    """Files that belong to no line are paired by their names, if both runs have those."""
+    """Files are paired by their names if both runs have those, unless timing may decide them."""
     groups = collections.defaultdict(list)
     for result in sorted(recording.results, key=lambda x: x.number):
-        name = result.file if not result.line and result.file in shared_files else ""
+        is_named = result.file in shared_files and not (result.is_unordered or result.is_region)
+        name = result.file if is_named else ""
         groups[result.module, result.line, result.call, name].append(result)
     return groups
 
@@ -216,11 +219,24 @@ def _joined_by_file(pairs: list[Pair]) -> list[Pair]:
     return [(x, ours) for x, ours in joined if ours or (x and x.number not in taken)]
 
 
+def _with_removals(findings: list[Finding], dask: Recording, tessera: Recording) -> list[Finding]:
+    """A file that both runs have written differs if only one of them has left it."""
+    shared = {x.location for x in dask.results} & {x.location for x in tessera.results}
+    theirs, ours = set(dask.outcome.removed), set(tessera.outcome.removed)
+
+    def judged(finding: Finding) -> Finding:
+        if (location := finding.result.location) not in shared & (theirs ^ ours):
+            return finding
+        text = f"only the run on {'Dask' if location in theirs else 'Tessera'} has removed it"
+        return finding._replace(verdict=Verdict.DIFFERENT, remarks=[text])
+
+    return list(map(judged, findings))
+
+
 def compare(dask: Recording, tessera: Recording, tolerance: Tolerance) -> list[Finding]:
     """Return a finding for each result of either run, in the order of the calls."""
-    for result in tessera.results if dask.version == 1 else ():
-        for summary in result.parts.values():
-            summary.labels.pop(FILL_VALUE, None)
+    if dask.version == 1:
+        tessera = dataclasses.replace(tessera, results=reduce_to_version_1(tessera.results))
     shared_files = {x.file for x in dask.results} & {x.file for x in tessera.results}
     all_theirs, all_ours = _by_site(dask, shared_files), _by_site(tessera, shared_files)
     findings: list[Finding] = []
@@ -232,4 +248,6 @@ def compare(dask: Recording, tessera: Recording, tolerance: Tolerance) -> list[F
         else:
             pairs += itertools.zip_longest(theirs, ours)
     findings += [_judge(*pair, tolerance) for pair in _joined_by_file(pairs)]
+    if dask.version > 1:
+        findings = _with_removals(findings, dask, tessera)
     return sorted(findings, key=lambda finding: finding.result.number)

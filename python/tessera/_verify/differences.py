@@ -5,6 +5,7 @@ from __future__ import annotations
 
 import functools
 import math
+import re
 from typing import Any, NamedTuple
 
 import numpy as np
@@ -25,6 +26,7 @@ FLOAT16_RTOL = 1e-2
 PACKED_ATOL = 2.0  # rounding can move a packed value to the next integer
 OWN_RTOL = 0.1  # beyond this, an element is not an approximation of the other one
 NOISE_SHARE = 1 / 16  # of the tolerance of a median element; rounding stays below that
+INDEX_STEP_SHARE = 0.25  # by which rounding may move the labels of a dimension
 OTHER_ORDER = "the same values are in another order"
 
 
@@ -236,6 +238,25 @@ def of_types(dask: Summary, tessera: Summary) -> str:
         if theirs != ours:
             return f"{name} is {_both(theirs, ours)}"
     return ""
+
+
+def _ends(summary: Summary) -> list[float]:
+    if summary.values is None:
+        return summary.limits
+    finite = [x for x in summary.values if math.isfinite(x)]
+    return [min(finite), max(finite)] if finite else []
+
+
+def of_index(name: str, dask: Summary, tessera: Summary) -> str:
+    """Describe a shift of a dimension's labels, which may be small beside their values."""
+    dimension = re.search(r"([^/'\[\]]+)('\])?$", name)
+    is_index = dimension is not None and dask.labels.get("dims") == str((dimension[1],))
+    if not is_index or not dask.dtype.lstrip("<>").startswith("f") or not _ends(dask):
+        return ""
+    theirs, ours = _ends(dask), _ends(tessera)
+    step = (theirs[1] - theirs[0]) / max(dask.shape[0] - 1, 1)
+    shift = max(abs(a - b) for a, b in zip(theirs, ours, strict=True))
+    return f"the labels are shifted by {shift:.3g}" if 0 < step * INDEX_STEP_SHARE < shift else ""
 
 
 def have_same_elements(dask: Summary, tessera: Summary) -> bool:

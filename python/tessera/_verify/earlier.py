@@ -129,6 +129,11 @@ class Earlier:
         """Whether a file was listed."""
         return file in self._stamps
 
+    def has_shrunk(self, file: str) -> bool:
+        """Whether a listed file is now shorter, as it is after it was truncated."""
+        stamp = stamp_of(file)
+        return file in self._stamps and stamp is not None and stamp[1] < self._stamps[file][1]
+
     def is_reused(self, path: str) -> bool:
         """Whether a file or folder may still hold something from before the run."""
         has_existed = path in self._stamps or path in self._folders

@@ -17,7 +17,7 @@ from tessera._verify import zarr_chunks
 from tessera._verify.earlier import Earlier, is_zarr, matches
 from tessera._verify.recording import History
 from tessera._verify.summaries import Box, NoSummaryError, Source
-from tessera._verify.values import Part, array_parts, labels_of, parts_of
+from tessera._verify.values import Part, array_parts, labels_of, parts_of, variable_parts
 
 TABLE_BYTES_MAX = 2**29  # a table is read whole
 UNKNOWN_FORMAT = "unknown format"  # the label of a file of which only the bytes can be compared
@@ -47,13 +47,15 @@ def stored_array(name: str, target: Any, ranges: list[range], history: History) 
     chunks = getattr(target, "chunks", None)
     if not isinstance(chunks, tuple) or not all(isinstance(x, int) and x for x in chunks):
         chunks = None
-    shape = tuple(map(len, ranges))
-    return array_parts(name, Source(shape, _dtype_of(target), read, chunks, {}, history))
+    keys = (f"{x.start}:{x.stop}" + f":{x.step}" * (x.step != 1) for x in ranges)
+    shape, labels = tuple(map(len, ranges)), {"the region": f"[{', '.join(keys)}]"}
+    return array_parts(name, Source(shape, _dtype_of(target), read, chunks, labels, history))
 
 
-def _variable(name: str, variable: Any, chunks: Any, labels: dict[str, str]) -> Iterator[Part]:
-    shape, dtype = tuple(variable.shape), _dtype_of(variable)
-    return array_parts(name, Source(shape, dtype, lambda box: variable[box or ...], chunks, labels))
+def _variable(name: str, variable: Any, chunks: Any, attributes: Any, dims: Any) -> Iterator[Part]:
+    shape, dtype, labels = tuple(variable.shape), _dtype_of(variable), labels_of(attributes, dims)
+    source = Source(shape, dtype, lambda box: variable[box or ...], chunks, labels)
+    return variable_parts(name, source, attributes)
 
 
 def _dimensions_of(array: Any) -> Any:
@@ -64,13 +66,16 @@ def _dimensions_of(array: Any) -> Any:
 def _of_zarr_node(name: str, node: Any, earlier: Earlier) -> Iterator[Part]:
     if hasattr(node, "shape"):
         history = zarr_chunks.history_of(node, ranges_of(node.shape, None), earlier)
-        read, labels = (
-            zarr_chunks.reader(node, history),
-            labels_of(node.attrs, _dimensions_of(node)),
-        )
-        yield from array_parts(
-            name, Source(node.shape, node.dtype, read, node.chunks, labels, history)
-        )
+        read, attributes = zarr_chunks.reader(node, history), dict(node.attrs)
+        labels = labels_of(attributes, _dimensions_of(node))
+        if "_ARRAY_DIMENSIONS" in attributes and node.fill_value is not None:
+            # In format 2, xarray takes this for the attribute _FillValue.
+            attributes["_FillValue"], labels["the fill value"] = (
+                node.fill_value,
+                str(node.fill_value),
+            )
+        source = Source(node.shape, node.dtype, read, node.chunks, labels, history)
+        yield from variable_parts(name, source, attributes)
     else:
         for key in sorted(node):
             yield from _of_zarr_node(f"{name}/{key}", node[key], earlier)
@@ -96,9 +101,8 @@ def zarr_regions(
 def _of_netcdf_group(name: str, group: Any) -> Iterator[Part]:
     for key, variable in group.variables.items():
         chunks = variable.chunking()
-        labels = labels_of(vars(variable), variable.dimensions)
         chunks = chunks if isinstance(chunks, list) else None
-        yield from _variable(f"{name}/{key}", variable, chunks, labels)
+        yield from _variable(f"{name}/{key}", variable, chunks, vars(variable), variable.dimensions)
     for key, inner in group.groups.items():
         yield from _of_netcdf_group(f"{name}/{key}", inner)
 
@@ -117,8 +121,7 @@ def _of_hdf5(name: str, path: Path) -> Iterator[Part]:
         file.visit(keys.append)
         for key in keys:
             if isinstance(dataset := file[key], h5py.Dataset):
-                labels = labels_of(dataset.attrs, None)
-                yield from _variable(f"{name}/{key}", dataset, dataset.chunks, labels)
+                yield from _variable(f"{name}/{key}", dataset, dataset.chunks, dataset.attrs, None)
 
 
 def _of_hdf5_or_netcdf(name: str, path: Path) -> Iterator[Part]:

@@ -8,6 +8,7 @@ tests refer to them.
 
 from __future__ import annotations
 
+import sys
 from collections.abc import Callable, Mapping
 from typing import Any, NamedTuple
 
@@ -17,14 +18,14 @@ Variables = Mapping[str, Any]
 class KnownDifference(NamedTuple):
     """One difference, and how to recognize it in the run on Dask.
 
-    An array is affected if it is created while `function` is running, and `applies` is true of that
-    function's local variables. `function` consists of a package and a name.
+    An array is affected if it is created while one of `functions` is running, and `applies` is true
+    of that function's local variables. A function is named after its top-level package.
     """
 
     name: str
     calls: tuple[str, ...]
     text: str
-    function: tuple[str, str]
+    functions: tuple[str, ...]
     applies: Callable[[Variables], bool]
 
 
@@ -63,6 +64,12 @@ def _is_complex_variance(variables: Variables) -> bool:
     return _kind(variables) == "c" and str(variables.get("func")).endswith(("var", "std"))
 
 
+def _keeps_nan_with_bottleneck(variables: Variables) -> bool:
+    is_on = sys.modules["xarray"].get_options()["use_bottleneck"]
+    is_filled = variables.get("fillna") is not None or variables.get("rolling_agg_func")
+    return is_on and not is_filled and variables.get("kwargs", {}).get("skipna") is False
+
+
 def _has_running_sum(variables: Variables) -> bool:
     is_sum = getattr(variables.get("func"), "__name__", "") in ("move_mean", "move_sum")
     return is_sum and variables["self"].obj.dtype.kind == "f"
@@ -73,44 +80,70 @@ def _has_short_weights(variables: Variables) -> bool:
     return dtype is not None and dtype.kind in "biu" and dtype.itemsize < 8
 
 
+def _has_negative_key(variables: Variables) -> bool:
+    given = (variables.get(name) for name in ("depth", "axes"))
+    return any(axis < 0 for x in given if isinstance(x, dict) for axis in x)
+
+
+def _interpolates_floats(variables: Variables) -> bool:
+    array = variables.get("a", variables.get("self"))
+    return getattr(getattr(array, "dtype", None), "kind", None) == "f"
+
+
 DIFFERENCES = (
     KnownDifference(
         "exact-percentile",
         ("dask.array.percentile",),
         "For an array with one axis, Dask approximates the percentiles from those of the chunks. "
         "Tessera's are exact.",
-        ("dask", "percentile"),
+        ("dask.percentile",),
         lambda variables: getattr(variables.get("a"), "ndim", None) == 1,
+    ),
+    KnownDifference(
+        "quantile-infinity",
+        ("quantile", "nanquantile"),
+        "NumPy's interpolation gives NaN for a quantile next to an infinity. Tessera gives an "
+        "element, and warns if that is infinite.",
+        ("dask.quantile", "dask.nanquantile", "xarray.quantile"),
+        _interpolates_floats,
+    ),
+    KnownDifference(
+        "negative-axis-key",
+        ("map_overlap", "dask.array.coarsen"),
+        "Dask ignores a negative axis among the keys of `depth` or `axes`. Tessera counts it from "
+        "the end.",
+        ("dask.map_overlap", "dask.coarsen"),
+        _has_negative_key,
     ),
     KnownDifference(
         "rolling-ddof",
         ("rolling().var", "rolling().std"),
         "When xarray uses bottleneck, it ignores `ddof`. Tessera obeys it.",
-        ("xarray", "_bottleneck_reduce"),
+        ("xarray._bottleneck_reduce",),
         lambda variables: bool(variables.get("kwargs", {}).get("ddof")),
     ),
     KnownDifference(
         "rolling-skipna",
         ("rolling().var", "rolling().std", "rolling().median"),
-        "When xarray uses bottleneck, it ignores `skipna=False`. "
-        "Tessera gives NaN for a window that contains NaN.",
-        ("xarray", "_bottleneck_reduce"),
-        lambda variables: variables.get("kwargs", {}).get("skipna") is False,
+        "When bottleneck is switched on, xarray ignores `skipna=False`, or takes its own padding "
+        "for NaN. Tessera gives NaN for just those windows that contain NaN.",
+        ("xarray._array_reduce",),
+        _keeps_nan_with_bottleneck,
     ),
     KnownDifference(
         "rolling-infinity",
         ("rolling().sum", "rolling().mean"),
         "bottleneck's running sum turns NaN for the rest of a line that contains an infinity. "
         "In Tessera, that affects only the windows that contain it.",
-        ("xarray", "_bottleneck_reduce"),
+        ("xarray._bottleneck_reduce",),
         _has_running_sum,
     ),
     KnownDifference(
         "flox-nat",
         ("flox.groupby_reduce", "groupby", "resample"),
         "If a group contains NaT, flox reduces it as if it were the smallest integer. "
-        "Tessera skips or propagates it, as with NaN.",
-        ("flox", "groupby_reduce"),
+        "Tessera skips or propagates it, as with NaN. flox also rounds times to floats.",
+        ("flox.groupby_reduce",),
         _reduces_times,
     ),
     KnownDifference(
@@ -119,7 +152,7 @@ DIFFERENCES = (
         "flox casts the NaN of an empty group to `True` in the extremes and the first and last "
         "elements of booleans, and to a number in the first and last elements of integers. "
         "Tessera gives NaN.",
-        ("flox", "groupby_reduce"),
+        ("flox.groupby_reduce",),
         _selects_without_nan,
     ),
     KnownDifference(
@@ -128,7 +161,7 @@ DIFFERENCES = (
         "If a group contains an infinity, flox can give 0 or infinity as its variance, and NaN as "
         "its median or extreme. Its `cumsum` also spoils later groups. "
         "Tessera's results are those of xarray without flox.",
-        ("flox", "groupby_reduce"),
+        ("flox.groupby_reduce",),
         _may_lose_infinity,
     ),
     KnownDifference(
@@ -136,7 +169,7 @@ DIFFERENCES = (
         ("flox.groupby_reduce",),
         "flox's `argmin` and `argmax` give an arbitrary index for a group that contains NaN, and a "
         "time in place of an index for times. Tessera gives the index that NumPy gives.",
-        ("flox", "groupby_reduce"),
+        ("flox.groupby_reduce",),
         _may_lose_index,
     ),
     KnownDifference(
@@ -144,7 +177,7 @@ DIFFERENCES = (
         ("flox.groupby_reduce", "groupby", "resample"),
         "flox squares complex deviations instead of their absolute values. "
         "Tessera's variance is real, as NumPy's is.",
-        ("flox", "groupby_reduce"),
+        ("flox.groupby_reduce",),
         _is_complex_variance,
     ),
     KnownDifference(
@@ -152,14 +185,14 @@ DIFFERENCES = (
         ("flox.groupby_scan", "groupby().cumsum"),
         "flox takes the cumulative sum of all groups and subtracts that of the earlier ones, so "
         "small numbers are lost after large ones. Tessera adds each group separately.",
-        ("flox", "groupby_scan"),
+        ("flox.groupby_scan",),
         lambda variables: _kind(variables) == "f" and "cumsum" in str(variables.get("func")),
     ),
     KnownDifference(
         "masked-median",
         ("dask.array.median",),
         "Dask's median of a masked array counts the masked elements. Tessera leaves them out.",
-        ("dask", "median"),
+        ("dask.median",),
         lambda variables: _is_masked(variables.get("a")),
     ),
     KnownDifference(
@@ -167,7 +200,7 @@ DIFFERENCES = (
         ("dask.array.unique",),
         "Dask's `unique` returns the values that lie under a mask. "
         "Tessera returns one masked element for all of them, as NumPy does.",
-        ("dask", "unique"),
+        ("dask.unique",),
         lambda variables: _is_masked(variables.get("ar")),
     ),
     KnownDifference(
@@ -175,7 +208,7 @@ DIFFERENCES = (
         ("dask.array.pad",),
         "If a statistic has only masked elements, Dask pads with the value under its mask. "
         "Tessera's padding is masked there.",
-        ("dask", "pad_stats"),
+        ("dask.pad_stats",),
         lambda variables: _is_masked(variables.get("array")),
     ),
     KnownDifference(
@@ -183,7 +216,7 @@ DIFFERENCES = (
         ("dask.array.matmul", "@"),
         "NumPy's `matmul` multiplies the values under the masks, and joins the masks as if it worked "
         "element by element. Tessera leaves masked factors out, as `numpy.ma.dot` does.",
-        ("dask", "matmul"),
+        ("dask.matmul",),
         lambda variables: _is_masked(variables.get("a")) or _is_masked(variables.get("b")),
     ),
     KnownDifference(
@@ -191,7 +224,7 @@ DIFFERENCES = (
         ("dask.array.push",),
         "Without a limit, Dask carries forward the values under a mask, and drops the mask of all "
         "chunks but the first. Tessera keeps the mask, and carries only what is not masked.",
-        ("dask", "push"),
+        ("dask.push",),
         lambda variables: _is_masked(variables.get("array")),
     ),
     KnownDifference(
@@ -199,14 +232,14 @@ DIFFERENCES = (
         ("dask.array.histogram",),
         "NumPy adds the weights of a chunk in their own dtype, so booleans saturate and short "
         "integers wrap around. Tessera's sums have 64 bits.",
-        ("dask", "histogram"),
+        ("dask.histogram",),
         _has_short_weights,
     ),
     KnownDifference(
         "interpolated-strings",
         ("interpolate_na",),
         "xarray's `interpolate_na` cuts each string to its first character. Tessera keeps them whole.",
-        ("xarray", "interp_na"),
+        ("xarray.interp_na",),
         lambda variables: variables["self"].dtype.kind in "SU",
     ),
 )

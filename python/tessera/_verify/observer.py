@@ -114,5 +114,5 @@ class Observer:
         calls.stop()
         self._draws.check_program()
         with self._results.aside(), warnings.catch_warnings(action="ignore"):
-            self._outputs.finish()
+            outcome.removed = self._outputs.finish()
         return outcome

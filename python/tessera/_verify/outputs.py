@@ -9,6 +9,7 @@ to a region of a Zarr store also has a result with just its own elements. Nothin
 from __future__ import annotations
 
 import dataclasses
+import gc
 import os
 import sys
 from collections.abc import Iterable, Iterator
@@ -183,6 +184,8 @@ class Outputs:
         with self._results.aside():
             if is_file:
                 self.earlier.note(location)
+            if is_first and target.array is not None and self.earlier.has_shrunk(location):
+                self.earlier.discard(location)  # a C library has created the file again
             if target.path and target.path not in self._files and replaced != target.path:
                 start = fingerprint(target.path)
             elif target.array is not None:
@@ -210,9 +213,10 @@ class Outputs:
         call, target = write.call, write.target
         if replaced := targets.replaced_path(call, target):
             self.earlier.discard(replaced)
-        result = self._results.new(call.site, call.name, target.description)
-        result.start = write.start
-        result = self._files.setdefault(target.path, result)
+        name = target.description if target.path else self._name_of(write.location)
+        result = self._results.new(call.site, call.name, name)
+        result.start, result.is_around_arrays = write.start if target.path else "", not target.path
+        result = self._files.setdefault(write.location, result)
         result.writes += targets.digest(call, target)
         result.has_regions |= target.region is not None
         self._note_call(result, write, common)
@@ -240,7 +244,7 @@ class Outputs:
         """Note the writes of a call that has succeeded. All of them have the `common` traits."""
         with self._lock:
             for write in writes:
-                if write.target.path:
+                if write.is_file:
                     self._note_file(write, common)
                 if not write.target.path or write.target.region is not None:
                     self._note_region(write, common)
@@ -288,12 +292,14 @@ class Outputs:
         result.start, result.draws = start, self._results.draws.digest
         self._complete_file(result, target.path)
 
-    def finish(self) -> None:
-        """Summarize all that the program has left."""
+    def finish(self) -> list[str]:
+        """Summarize all that the program has left. Returns the outputs that it has removed."""
         other_files.flush_open_files()
         self.note_done(list(self._deferred))
+        gc.collect()  # which closes the files of libraries that the program has left open
         self._complete_within(os.sep)
         for target, start in self._named:
             self._complete_unobserved("--output", target, start)
         for path in self._other_files():
             self._complete_unobserved(OTHER_FILE, Target(self._name_of(path), path), "")
+        return sorted(self._name_of(path) for path in self._covered if not matches(path))

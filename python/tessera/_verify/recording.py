@@ -15,8 +15,12 @@ from dataclasses import dataclass, field
 from typing import Any
 
 FORMAT = "tessera recording"
-FILL_VALUE = "the fill value"  # the label of a masked array, since version 2
+MISSING = "[missing]"  # ends the name of the part that has the gaps of a packed variable
 VERSION = 2  # version 1 lacks the fields that are marked below
+FIRST_LABELS = (  # those of version 1
+    *("units", "calendar", "scale_factor", "add_offset", "_FillValue", "missing_value"),
+    *("dims", "pandas dtype", "crs", "bounds", "nodata", "unknown format"),
+)
 # The fields of a result that it inherits from the arrays from which it is computed.
 TRAITS = (
     *("is_random", "may_be_random", "follows_unseeded"),
@@ -95,6 +99,7 @@ class Result:
     writes: int = 0  # a hash of the observed calls that wrote it, regardless of their order
     is_region: bool = False  # it has exactly the elements that one call writes
     has_regions: bool = False  # calls that wrote regions of this file have their own results
+    is_around_arrays: bool = False  # it is the whole file of array objects that were targets
 
 
 @dataclass
@@ -104,6 +109,7 @@ class Outcome:
     seconds: float
     peak_bytes: int
     failure: str = ""
+    removed: list[str] = field(default_factory=list)  # locations that are gone; since version 2
 
 
 @dataclass
@@ -173,6 +179,15 @@ def _renumber_pages(result: Result) -> None:
         result.parts |= {f"{file}/{x}": page for x, page in zip(numbers, pages, strict=True)}
 
 
+def reduce_to_version_1(results: list[Result]) -> list[Result]:
+    """Remove from the results of a run what a recording of version 1 cannot have."""
+    for result in results:
+        result.parts = {name: x for name, x in result.parts.items() if not name.endswith(MISSING)}
+        for summary in result.parts.values():
+            summary.labels = {key: x for key, x in summary.labels.items() if key in FIRST_LABELS}
+    return [result for result in results if not result.is_around_arrays]
+
+
 def load(path: str) -> Recording:
     """Read a recording, or raise RecordingError."""
     try:
@@ -187,6 +202,7 @@ def load(path: str) -> Recording:
         for result in results if header["version"] == 1 else ():
             _renumber_pages(result)
         outcome = Outcome(ending["seconds"], ending["peak_bytes"], ending["failure"])
+        outcome.removed = ending.get("removed", [])
         return Recording(results, outcome, header["version"], header.get("seed", 0))
     except OSError as error:
         raise RecordingError(f"cannot read {path}: {error.strerror}") from None

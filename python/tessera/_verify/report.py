@@ -11,7 +11,7 @@ from tessera._verify.comparison import Finding, Verdict
 from tessera._verify.recording import Outcome, Result
 
 EQUAL, DIFFERENT, INCONCLUSIVE = 0, 1, 3
-PLACES_MAX = 10
+PLACES_MAX = 10  # that are described in full
 REMARKS_MAX = 5
 AFTER_RANDOM = "The program has drawn random numbers before this line, which may be the cause."
 TOLERATED = "Largest tolerated difference (in a large array, the root mean square of a region):"
@@ -36,7 +36,7 @@ def _place(result: Result) -> str:
 
 
 def _details(findings: list[Finding], verdict: Verdict) -> Iterator[str]:
-    """Describe the first result with this verdict at each line."""
+    """Describe the first result with this verdict at each line, and briefly at the later lines."""
     by_site: dict[tuple[str, int, str], list[Finding]] = {}
     for finding in findings:
         if finding.verdict is verdict:
@@ -55,8 +55,8 @@ def _details(findings: list[Finding], verdict: Verdict) -> Iterator[str]:
             yield f"    Likely cause ({name}): {known.BY_NAME[name].text}"
         if verdict is Verdict.DIFFERENT and first.follows_random:
             yield f"    {AFTER_RANDOM}"
-    if len(by_site) > PLACES_MAX:
-        yield f"  and {counted(len(by_site) - PLACES_MAX, 'more line')}"
+    for first, *_ in list(by_site.values())[PLACES_MAX:]:
+        yield f"  {_place(first.result)}: {next(iter(first.remarks), '')}"
 
 
 def _tolerated(findings: list[Finding]) -> Iterator[str]:

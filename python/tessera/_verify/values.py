@@ -7,13 +7,14 @@ import dataclasses
 import datetime
 import numbers
 import pathlib
+import re
 import sys
 from collections.abc import Iterable, Iterator, Mapping
 from typing import Any
 
 import numpy as np
 
-from tessera._verify.recording import FILL_VALUE, Result
+from tessera._verify.recording import MISSING, Result
 from tessera._verify.summaries import Box, NoSummaryError, Source, summarize
 
 SCALARS = (numbers.Number, str, bytes, np.generic, datetime.date, datetime.timedelta, type(None))
@@ -21,7 +22,9 @@ SEPARATE_SCALARS = 64  # more scalars than this are summarized together
 PARTS_MAX = 10_000
 DEPTH_MAX = 20
 # These attributes change the meaning of the values. Others may hold the time of the run.
-ATTRIBUTES = ("units", "calendar", "scale_factor", "add_offset", "_FillValue", "missing_value")
+MARKERS = ("_FillValue", "missing_value")
+ATTRIBUTES = ("units", "calendar", "scale_factor", "add_offset", "_Unsigned", *MARKERS)
+LIMITS = ("valid_min", "valid_max", "valid_range")  # which a program may compute, with rounding
 
 # A name, with an array, a scalar, or the reason why the part cannot be compared.
 Part = tuple[str, Any]
@@ -36,6 +39,11 @@ def _is_instance(value: object, module: str, *names: str) -> bool:
 def labels_of(attributes: Mapping[Any, Any], dimensions: Iterable[Any] | None) -> dict[str, str]:
     """Return the metadata of a variable that has to be equal."""
     labels = {name: str(attributes[name]) for name in ATTRIBUTES if name in attributes}
+    for name in attributes.keys() & LIMITS:
+        limits = np.ravel(attributes[name])
+        labels[name] = " ".join(f"{x:.5g}" if limits.dtype.kind == "f" else str(x) for x in limits)
+    if "coordinates" in attributes:
+        labels["coordinates"] = " ".join(sorted(str(attributes["coordinates"]).split()))
     return labels if dimensions is None else labels | {"dims": str(tuple(map(str, dimensions)))}
 
 
@@ -58,6 +66,21 @@ def array_parts(name: str, source: Source) -> Iterator[Part]:
         yield from array_parts(f"{name}[{field!r}]", part)
 
 
+def variable_parts(name: str, source: Source, attributes: Mapping[Any, Any]) -> Iterator[Part]:
+    """Yield a stored variable. Packed integers have a tolerance, so their gaps are a part too."""
+    yield from array_parts(name, source)
+    markers = [x for key in MARKERS if key in attributes for x in np.ravel(attributes[key])]
+    if markers and source.dtype.kind in "iu" and "scale_factor" in attributes:
+
+        def read(box: Box) -> Any:
+            return np.isin(source.read(box), markers)
+
+        yield (
+            name + MISSING,
+            dataclasses.replace(source, dtype=np.dtype(bool), read=read, labels={}),
+        )
+
+
 def _of_numpy(name: str, array: Any) -> Iterator[Part]:
     if np.ma.isMaskedArray(array) and array.dtype.names is None and np.ma.is_masked(array):
         mask, data, zero = np.ma.getmaskarray(array), np.asarray(array), np.zeros((), array.dtype)
@@ -66,7 +89,7 @@ def _of_numpy(name: str, array: Any) -> Iterator[Part]:
         first = np.unravel_index(mask.argmax(), mask.shape)
         key: Any = (*(slice(i, i + 1) for i in first), ...)
         fill = np.ma.filled(array[key]).ravel()[0]
-        yield from _labelled(iter([(name, shown)]), {FILL_VALUE: str(fill)})
+        yield from _labelled(iter([(name, shown)]), {"the fill value": str(fill)})
     else:
         data = np.asarray(array)
         yield from array_parts(name, Source(data.shape, data.dtype, lambda box: data[box or ...]))
@@ -79,6 +102,11 @@ def _labelled(parts: Iterator[Part], labels: dict[str, str]) -> Iterator[Part]:
         yield name, part
 
 
+def _has_own_name(array: Any) -> bool:
+    """xarray may name an array after the token of its data, which depends on the engine."""
+    return array.name is not None and not re.search("[0-9a-f]{16}", str(array.name))
+
+
 def _of_xarray(name: str, value: Any, depth: int) -> Iterator[Part]:
     if _is_instance(value, "xarray", "DataTree"):
         for node in value.subtree:
@@ -88,10 +116,13 @@ def _of_xarray(name: str, value: Any, depth: int) -> Iterator[Part]:
     variables = {} if is_dataset else {name: getattr(value, "variable", value)}
     named = value.variables if is_dataset else getattr(value, "coords", {})
     variables |= {f"{name}[{key!r}]": getattr(x, "variable", x) for key, x in named.items()}
+    roles = {f"{name}[{key!r}]": {"the role": "coordinate"} for key in getattr(value, "coords", {})}
+    if _is_instance(value, "xarray", "DataArray") and _has_own_name(value):
+        roles[name] = {"the name": repr(value.name)}
     for key, variable in variables.items():
         # A variable that xarray itself reads on demand is not part of what was computed.
         if getattr(variable, "_in_memory", True):
-            labels = labels_of(variable.attrs, variable.dims)
+            labels = labels_of(variable.attrs, variable.dims) | roles.get(key, {})
             yield from _labelled(parts_of(key, variable.data, depth + 1), labels)
 
 

@@ -9,6 +9,7 @@ import random
 import re
 from pathlib import Path
 
+import dask.array
 import folders
 import numpy as np
 import pytest
@@ -48,7 +49,7 @@ def test_only_what_the_run_on_tessera_has_written_is_equal():
 
         for part in parts: da.to_zarr(y[part], array("regions.zarr"), region=part)
         wrong = y + FAULT * (y == 250)
-        for part in parts: da.to_zarr(wrong[part], array("wrong.zarr"), region=part)  # Different
+        for at in parts: da.to_zarr(wrong[at], array("wrong.zarr"), region=at)  # Different, # Not compared
         write = da.store(y, array("skipped.zarr"), compute=False)  # Not compared
         FAULT or write.compute()
         data(y).to_zarr("never.zarr", mode="w", compute=False)
@@ -123,6 +124,8 @@ def test_a_draw_excuses_only_what_may_depend_on_it():
 
 KNOWN = {
     "exact-percentile": "da.percentile(y, [33])",
+    "quantile-infinity": "da.quantile(da.where(y > 900, np.inf, y), 1.0, axis=0)",
+    "negative-axis-key": "y.map_overlap(lambda b: np.roll(b, 1), {-1: 1}, 'periodic')",
     "rolling-ddof": "gaps.rolling(dim_0=5).var(ddof=1)",
     "rolling-skipna": "(-gaps).rolling(dim_0=5, min_periods=1).std(skipna=False)",
     "rolling-infinity": "gaps.fillna(np.inf).rolling(dim_0=2).sum()",
@@ -143,9 +146,13 @@ KNOWN = {
 
 
 @pytest.mark.thorough
-@pytest.mark.parametrize("half", [0, 1])  # because a report shows only ten lines
+@pytest.mark.direct
+@pytest.mark.parametrize("half", [0, 1])  # because a report names the causes of ten lines
 def test_each_known_difference_is_named_as_a_likely_cause(half):
-    names = list(known.BY_NAME)[half::2]
+    # xarray does not pass an array to bottleneck if it has a namespace, as Dask's have since 2027.1.
+    has_namespace = hasattr(dask.array.Array, "__array_namespace__")
+    absent = ("rolling-ddof", "rolling-infinity") if has_namespace else ()
+    names = [name for name in known.BY_NAME if name not in absent][half::2]
     calls = "".join(f"        {KNOWN[name]}.compute()  # Different: {name}\n" for name in names)
     start = """
         import flox, xarray as xr
@@ -174,3 +181,37 @@ def test_the_manual_lists_the_known_differences():
         f"| `{x.name}` | {', '.join(f'`{call}`' for call in x.calls)} | {x.text} |"
         for x in known.DIFFERENCES
     ]
+
+
+def test_what_surrounds_the_values_is_compared_too():
+    report = checked_report("""
+        import h5py, netCDF4, xarray as xr
+        y = da.arange(400.0, chunks=100)
+        v = xr.DataArray(y, dims="t", name="tas", coords={"run": ("t", np.arange(400))})
+        with netCDF4.Dataset("stored.nc", "w") as file:
+            file.createDimension("t", 400)
+            file.createVariable("t", "f8", ["t"])[:] = np.arange(400) + FAULT
+            da.store(y, file.createVariable("v", "f8", ["t"]))  # Different
+        with h5py.File("stored.h5", "w") as file:
+            file["t"] = np.arange(400)
+            da.store(y, file.create_dataset("v", (400,), "f8"))
+        da.store(y, np.zeros(800), regions=(slice(400 * FAULT, 400 + 400 * FAULT),))  # Different
+        packing = {"tas": {"dtype": "i2", "scale_factor": 0.1, "_FillValue": -1}}
+        v.where(v >= FAULT).to_netcdf("dry.nc", encoding=packing)  # Different
+        years = ["2001.nc", "2002.nc"][:: 1 - 2 * FAULT]
+        xr.save_mfdataset([v.to_dataset(), (v + 1).to_dataset()], years)  # Different
+        v.to_netcdf("gone.nc")  # Different
+        FAULT and os.remove("gone.nc")
+        v.rename("pr" if FAULT else "tas").compute()  # Different
+        (v.reset_coords("run") if FAULT else v.to_dataset()).compute()  # Different
+        v.assign_coords(t=1.7e9 + np.arange(400) + FAULT).to_netcdf("late.nc")  # Different
+        v.assign_coords(t=np.arange(400) / 10 + FAULT * 1e-12).to_netcdf("rounded.nc")
+        v.assign_attrs(valid_max=300 + FAULT).to_netcdf("limited.nc")  # Different
+        xr.DataArray(y + 1).compute()
+""")
+    assert "only the run on Tessera has removed it" in report
+    assert "the labels are shifted by 1" in report
+
+
+def test_every_line_that_differs_is_listed():
+    checked_report("(x + FAULT).compute()  # Different\n" * 12)
