@@ -13,12 +13,12 @@ PACKAGE = os.path.dirname(os.path.dirname(__file__)) + os.sep
 SKIPPED = PACKAGE, contextlib.__file__
 
 
-def warn(message: str) -> None:
-    """Issue a UserWarning at the innermost caller that is outside this package."""
+def warn(message: str, category: type[Warning] = UserWarning) -> None:
+    """Issue a warning at the innermost caller that is outside this package."""
     frame, level = sys._getframe(), 1
     while frame.f_back is not None and frame.f_code.co_filename.startswith(SKIPPED):
         frame, level = frame.f_back, level + 1
-    warnings.warn(message, stacklevel=level)
+    warnings.warn(message, category, stacklevel=level)
 
 
 def warn_unknown(function: str, keywords: Iterable[str], hints: Container[str] = ()) -> None:

@@ -11,6 +11,7 @@ dtypes are transformed as float64.
 
 from __future__ import annotations
 
+import functools
 import inspect
 import re
 from collections.abc import Callable, Sequence
@@ -20,7 +21,7 @@ import numpy as np
 
 from tessera._util.warnings import warn_unknown
 from tessera.array._base.calls import make
-from tessera.array._base.chunks import axes_in, normalize
+from tessera.array._base.chunks import axes_in, normalize, shape_of
 from tessera.array._base.missing import explain_missing as _explain_missing
 from tessera.array._ops.apply.map_blocks import map_blocks
 from tessera.array._ops.convert import asarray, check_device
@@ -145,6 +146,11 @@ def rfftfreq(
     return asarray(make.rfftfreq(n, d, chunking), dtype)
 
 
+def _shifted(shift: Function, x: Any, axes: int | Sequence[int] | None) -> Array:
+    """As in NumPy, an axis that is named twice is shifted twice."""
+    return functools.reduce(shift, [None] if axes is None else shape_of(axes), asarray(x).copy())
+
+
 def fftshift(x: Any, axes: int | Sequence[int] | None = None) -> Array:
     """Move the zero frequency to the middle of a spectrum.
 
@@ -166,7 +172,7 @@ def fftshift(x: Any, axes: int | Sequence[int] | None = None) -> Array:
     >>> da.fft.fftshift(da.asarray([0, 1, 2, -2, -1])).compute()
     array([-2, -1,  0,  1,  2])
     """
-    return make.fftshift(asarray(x), axes)
+    return _shifted(make.fftshift, x, axes)
 
 
 def ifftshift(x: Any, axes: int | Sequence[int] | None = None) -> Array:
@@ -184,7 +190,7 @@ def ifftshift(x: Any, axes: int | Sequence[int] | None = None) -> Array:
     Array
         The inverse of `fftshift`. The two differ only for odd lengths.
     """
-    return make.ifftshift(asarray(x), axes)
+    return _shifted(make.ifftshift, x, axes)
 
 
 def fft_wrap(

@@ -44,6 +44,7 @@ __all__ = [
     "eye",
     "from_array",
     "from_zarr",
+    "frompyfunc",
     "full_like",
     "ones_like",
     "percentile",
@@ -141,6 +142,12 @@ def eye(
     return da.eye(N, M, k, dtype, chunks, device=device)
 
 
+def frompyfunc(func: Any, nin: int, nout: int, *, dtype: Any = None) -> Any:
+    """Like tessera.array.frompyfunc, but the results are objects by default."""
+    objects = object if nout == 1 else [object] * nout
+    return da.frompyfunc(func, nin, nout, dtype=objects if dtype is None else dtype)
+
+
 def register_chunk_type(type: type) -> None:
     """Like tessera.array.register_chunk_type, but the functions that come from Dask are told too."""
     da.register_chunk_type(type)
@@ -226,7 +233,7 @@ def own_function(name: str, args: Any, options: dict[str, Any]) -> Any:
     for file in [package] if package else (*ARRAY_FILES, "overlap"):
         if installed.has(module := f"dask.array.{file}", name):
             found = installed.own(module, name)
-            if _home_of(found).startswith("dask."):
+            if _home_of(found).startswith("dask.") and not inspect.isclass(found):
                 with contextlib.suppress(TypeError):
                     inspect.signature(found).bind(*args, **options)
                     return partial(CALLERS[name], found) if name in CALLERS else found

@@ -129,6 +129,28 @@ def _may_wrap_around(call: Any) -> bool:
     return is_short or (_computes_in_integers(call) and _for_dtypes("efd")(call))
 
 
+def _gives_list_of_one(call: Any) -> bool:
+    """Dask returns a list of derivatives unless `axis` is a number. NumPy unpacks a single one."""
+    axis = call["axis"]
+    return np.ndim(call[0]) == 1 if axis is None else np.shape(axis) == (1,)
+
+
+def _infers_other_axes(call: Any) -> bool:
+    """Without `axes`, Dask transforms the first `len(s)` axes, and `fft2` always the last two."""
+    if call["axes"] is not None:
+        return False
+    count = 2 if call.function.__name__.endswith("2") else call["s"] and len(call["s"])
+    return bool(count) and count < np.ndim(call[0])
+
+
+def _sums_short_integers(call: Any) -> bool:
+    """Dask adds the products of its chunks in 64 bits, where NumPy wraps around."""
+    dtypes = [x.dtype for x in call.args if isinstance(x, (_core.Array, np.ndarray))]
+    if not dtypes or call["dtype"] is not None or any(x.kind not in "biu" for x in dtypes):
+        return False
+    return np.result_type(*dtypes).itemsize < 8
+
+
 # Element-wise functions
 
 ROW = Traits(
@@ -272,7 +294,14 @@ _add(
 ALONG = Traits(Kind.OTHER, "general.resized")
 _add("diff", ALONG, chunks="joins.differenced", masks=Masks.PASSED, replay=Replay.STEPS)
 _add("ediff1d", ALONG, chunks="joins.flat_differenced", masks=Masks.PASSED, replay=Replay.STEPS)
-_add("gradient", ALONG, grids=Grids.DELEGATED, heeds_clear_masks=True, least_chunks=_whole_stencils)
+_add(
+    "gradient",
+    ALONG,
+    grids=Grids.DELEGATED,
+    heeds_clear_masks=True,
+    leaves_to_dask=_gives_list_of_one,
+    least_chunks=_whole_stencils,
+)
 _add("argsort sort", ALONG, heeds_clear_masks=True)
 _add("argpartition convolve correlate lexsort partition", ALONG)
 _add("interp_along_axis stats.rankdata", ALONG, chunks="general.inherited")
@@ -282,8 +311,9 @@ _add(
     chunks=None,
     uses_declared_dtype=True,
 )
-_add("fft.fft fft.fft2 fft.fftn fft.hfft fft.rfft fft.rfft2 fft.rfftn", ALONG)
-_add("fft.ifft fft.ifft2 fft.ifftn fft.ihfft fft.irfft fft.irfft2 fft.irfftn", ALONG)
+_add("fft.fft fft.hfft fft.ifft fft.ihfft fft.irfft fft.rfft", ALONG)
+_add("fft.fft2 fft.ifft2 fft.irfft2 fft.rfft2", ALONG, leaves_to_dask=_infers_other_axes)
+_add("fft.fftn fft.ifftn fft.irfftn fft.rfftn", ALONG, leaves_to_dask=_infers_other_axes)
 
 # Products and linear algebra
 
@@ -300,7 +330,9 @@ _add(
 )
 _add("matmul", PRODUCT, chunks="general.matmul", dask_names=("a", "b"))
 _add("outer", PRODUCT, chunks="reshapes.outer", uses_declared_dtype=False, loses_masks=Loss.ALWAYS)
-_add("einsum einsum_ordered", PRODUCT, chunks="general.einsum", masks=Masks.PASSED)
+EINSUM = PRODUCT._replace(chunks="general.einsum", masks=Masks.PASSED)
+_add("einsum", EINSUM, leaves_to_dask=_sums_short_integers)
+_add("einsum_ordered", EINSUM)
 _add("inner matvec", PRODUCT, chunks="general.inherited", masks=Masks.PASSED)
 _add("vdot", PRODUCT, masks=Masks.PASSED)
 _add("vecdot vecmat", PRODUCT, chunks="general.inherited", masks=Masks.NONE, replay=Replay.CALL)

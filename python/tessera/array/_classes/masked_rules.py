@@ -354,12 +354,17 @@ def operate(name: str, *operands: Any) -> Any:
         return _operated(name, tuple(x if type(x) is int else x.astype(object) for x in operands))
     made = _operated(name, with_wide_scalars(operands))
     dtypes = [x.dtype for x in operands if type(x) not in (int, float) and hasattr(x, "dtype")]
-    if dtypes in ([np.float32], [np.complex64]) and made.dtype != dtypes[0] and made._is_counted:
-        # Dask declares single precision, and files are made with it.
-        shown = made._view(redeclared(made.data, _operated(name, operands).dtype), made.mask)
-        shown._hides_nothing = made._hides_nothing
-        return shown
-    return made
+    if len(dtypes) != 1 or made.dtype == dtypes[0] or not made._is_counted:
+        return made
+    try:  # Dask declares the dtype for plain arrays, and files are made with it
+        declared = _operated(name, operands).dtype
+    except OverflowError:
+        return made
+    if declared == made.dtype:
+        return made
+    shown = made._view(redeclared(made.data, declared), made.mask)
+    shown._hides_nothing = made._hides_nothing
+    return shown
 
 
 def _operated(name: str, operands: tuple[Any, ...]) -> Any:

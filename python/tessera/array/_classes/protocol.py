@@ -3,9 +3,9 @@
 
 from __future__ import annotations
 
-import warnings
+import inspect
 from collections.abc import Callable
-from functools import partial
+from functools import cache, partial
 from typing import TYPE_CHECKING, Any
 
 import numpy as np
@@ -13,12 +13,19 @@ import numpy as np
 from tessera import _core
 from tessera._graph.collections import has_grid
 from tessera._graph.compute import compute
+from tessera._runtime.errors import UndeclaredError
 from tessera._util import hooks, policy
 from tessera._util.nested import leaves
+from tessera._util.warnings import warn
 from tessera.array._base import shortcuts
+from tessera.array._base.adapt import MASKS, need_of
+from tessera.array._base.catalog import traits_of
 from tessera.array._base.chunk_types import is_operand_type
+from tessera.array._base.delegation import function_of_dask, is_delegated
 from tessera.array._base.encoded import has_fixed_size
+from tessera.array._base.mask_flags import CLEAR, clearness
 from tessera.array._base.missing import NEAREST
+from tessera.array._base.traits import Kind, Masks
 from tessera.array._classes.dispatch import dispatch
 from tessera.array._classes.short_floats import FLOATS, WITH_SHORT_FLOATS, has_short_integers
 from tessera.array._ops.apply.foreign_ufuncs import apply_foreign, is_foreign
@@ -100,13 +107,77 @@ def apply_ufunc(ufunc: np.ufunc, method: str, inputs: Any, options: dict[str, An
         function = partial(apply_foreign, ufunc, method)
         if method in ("reduce", "accumulate"):  # they would ignore a mask
             inputs = tuple(without_mask(x, f"{ufunc.__name__}.{method}") for x in inputs)
-        is_elementwise = method == "__call__" and not ufunc.signature
+        # Masks cannot be kept beside objects, so the ufunc itself gets them then.
+        gives_objects = {loop[-1] for loop in getattr(ufunc, "types", ())} == {"O"}
+        is_elementwise = method == "__call__" and not ufunc.signature and not gives_objects
         return dispatch("ufunc" if is_elementwise else "gufunc", function, inputs, options)
     name = ufunc.__name__
     found = getattr(getattr(hooks.array_api, name, None), method, None)
     if found is None:
         raise _refuse(name if method == "__call__" else f"{name}.{method}")
     return found(*inputs, **options)
+
+
+def _in_memory(function: Callable[..., Any], args: Any, options: Any) -> Any:
+    """Compute the arguments and call NumPy's function, as Dask does if it has none of its own."""
+    name = f"{function.__module__}.{function.__name__}"
+    warn(f"{name} is not lazy, so its arguments are computed", FutureWarning)
+    args, options = compute(args, options)
+    return function(*args, **options)
+
+
+@cache
+def _reordered(function: Callable[..., Any], own: Callable[..., Any]) -> tuple[int, list[str]]:
+    """Return the first position of NumPy's `function` whose parameter `own` has elsewhere.
+
+    The second result has NumPy's names from that position on.
+    """
+    try:
+        theirs, ours = (list(inspect.signature(x).parameters) for x in (function, own))
+    except ValueError:  # an older NumPy has no signatures for its functions in C
+        return 0, []
+    moved = (i for i, name in enumerate(theirs) if name in ours and ours.index(name) != i)
+    first = next(moved, len(theirs))
+    return first, theirs[first:]
+
+
+def _by_names(
+    function: Callable[..., Any], own: Callable[..., Any], args: Any, options: Any
+) -> tuple[Any, Any]:
+    """Name the positional arguments of NumPy's `function` that `own`, like Dask, orders otherwise."""
+    first, names = _reordered(function, own) if len(args) > 1 else (0, [])
+    if not 0 < first < len(args) <= first + len(names):
+        return args, options
+    if names[0] == "out" and type(args[first]) is bool:  # which can only be Dask's `keepdims`
+        return args, options
+    return args[:first], dict(zip(names, args[first:], strict=False)) | options
+
+
+def _here_or_in_memory(
+    name: str, own: Callable[..., Any], function: Callable[..., Any], args: Any, options: Any
+) -> Any:
+    """Call our version of NumPy's `function`. What that cannot take goes where it goes on Dask."""
+    traits = traits_of(name)
+
+    def is_left_to_numpy() -> bool:
+        # NumPy would change the computed copy of a target, and not the lazy array.
+        has_target = traits.kind is Kind.ASSIGNMENT or options.get("out") is not None
+        may_load = policy.falls_back_to_numpy and not has_target and not _core.is_called_back()
+        return may_load and not is_delegated(name) and function_of_dask(name, args, options) is None
+
+    args, options = _by_names(function, own, args, options)
+    if function is np.take and len(args) < 3 and function_of_dask(name, args, options) is None:
+        options = {"axis": None} | options  # only Dask's default is the first axis
+    # Without a rule for masks, only the compute would find that a mask hides something.
+    lacks_rule = traits.masks is Masks.NONE and need_of(args) == MASKS
+    if lacks_rule and clearness(args) < CLEAR and is_left_to_numpy():
+        return _in_memory(function, args, options)
+    try:
+        return own(*args, **options)
+    except (TypeError, NotImplementedError) as refusal:
+        if isinstance(refusal, UndeclaredError) or not is_left_to_numpy():
+            raise
+    return _in_memory(function, args, options)
 
 
 def apply_function(function: Callable[..., Any], types: Any, args: Any, options: Any) -> Any:
@@ -120,13 +191,10 @@ def apply_function(function: Callable[..., Any], types: Any, args: Any, options:
     found: Any = hooks.array_api if library == "numpy" else None
     for name in path:
         found = getattr(found, name, None)
-    if found is None and policy.falls_back_to_numpy:
-        message = f"{'.'.join((library, *path))} is not lazy, so its arguments are computed"
-        warnings.warn(message, FutureWarning, stacklevel=3)
-        args, options = compute(args, options)
-        return function(*args, **options)
-    if found is None and any(not has_fixed_size(x.dtype) for x in leaves(args, _core.Array)):
+    if found is not None:
+        return _here_or_in_memory(".".join(path), found, function, args, options)
+    if policy.falls_back_to_numpy:
+        return _in_memory(function, args, options)
+    if any(not has_fixed_size(x.dtype) for x in leaves(args, _core.Array)):
         return hooks.in_memory(".".join(path), function, args, options)
-    if found is None:
-        raise _refuse(".".join(path))
-    return found(*args, **options)
+    raise _refuse(".".join(path))

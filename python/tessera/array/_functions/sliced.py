@@ -120,7 +120,10 @@ def _type_of_chunks(source: Any, getitem: Any, lock: Any, meta: Any) -> Any:
         meta = np.ma.MaskedArray  # it has no axes, or masks only chunks with missing elements
     is_masked = meta is np.ma.MaskedArray or isinstance(meta, np.ma.MaskedArray)
     dtype = np.dtype(source.dtype).newbyteorder("=")
-    return _masked_type(dtype, meta) if is_masked else dtype
+    if not is_masked:
+        return dtype
+    kind = _masked_type(dtype, meta)
+    return _with_netcdf_fill(kind, source) if library == "netCDF4" and getitem is None else kind
 
 
 class _Slices(Grids):

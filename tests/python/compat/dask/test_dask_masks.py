@@ -150,3 +150,27 @@ def test_a_histogram_of_an_undeclared_mask_counts_the_elements_under_it():
     options = {"bins": 2, "range": [(-9, 9)] * 2}
     expected = np.histogram2d(GAPS.data.ravel(), GAPS.data[::-1].ravel(), **options)[0]
     assert_same(da.histogram2d(x, y, **options)[0], expected)
+
+
+def test_short_integers_are_declared_but_a_python_number_widens_them():
+    short = GAPS.astype("i1")
+    made = da.from_array(short, 2) * 100
+    assert made.dtype == "i1"
+    assert_same(made, short * 100)
+
+
+@pytest.mark.parametrize("source", [lambda: da.from_array(GAPS, 2), lambda: undeclared(GAPS)])
+def test_a_plain_target_gets_the_elements_under_the_mask(source):
+    target = np.zeros(GAPS.shape)
+    da.store(source(), target)
+    assert target.tolist() == GAPS.data.tolist()
+
+
+def test_a_netcdf_variable_keeps_its_fill_value_whatever_meta_has(tmp_path):
+    netcdf = pytest.importorskip("netCDF4")
+    with netcdf.Dataset(tmp_path / "a.nc", "w") as file:
+        file.createDimension("x", 3)
+        variable = file.createVariable("v", "i2", ["x"], fill_value=-9)
+        variable[:] = np.ma.masked_equal([1, 2, 3], 2)
+        x = da.from_array(variable, 2, lock=True, meta=np.ma.array(np.empty(0, "i2"), mask=True))
+        assert da.ma.filled(x).compute().tolist() == [1, -9, 3]

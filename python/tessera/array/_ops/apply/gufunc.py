@@ -287,6 +287,23 @@ def as_gufunc(signature: str, **options: Any) -> Callable[..., Any]:
     return partial(gufunc, signature=signature, **options)
 
 
+def _of_each_element(func: Any, nout: int, keeps_objects: bool, *blocks: Any) -> Any:
+    """Call `func` for each element. Each result gets a dtype that holds all its elements."""
+    # The extra axis keeps NumPy from unpacking the result for a block without axes.
+    made = np.frompyfunc(func, len(blocks), nout)(*(np.asanyarray(x)[None] for x in blocks))
+    results = [x[0, ...] for x in (made if nout > 1 else [made])]
+    results = results if keeps_objects else list(map(_without_objects, results))
+    return tuple(results) if nout > 1 else results[0]
+
+
+def _without_objects(objects: Any) -> Any:
+    elements = np.asarray(objects)
+    if not all(map(np.isscalar, elements.flat)):
+        return objects
+    made = np.array(elements.tolist()).reshape(elements.shape)
+    return np.ma.masked_array(made, objects.mask) if np.ma.isMaskedArray(objects) else made
+
+
 def frompyfunc(func: Any, nin: int, nout: int, *, dtype: Any = None) -> Any:
     """Wrap a function of scalars as an element-wise function of lazy arrays.
 
@@ -308,7 +325,11 @@ def frompyfunc(func: Any, nin: int, nout: int, *, dtype: Any = None) -> Any:
 
     Notes
     -----
-    In NumPy and Dask, the results always have the dtype object.
+    In NumPy and Dask, the results always have the dtype object, and so they have under
+    `python -m tessera` unless you give `dtype`. Otherwise the compute raises TypeError if the dtype
+    cannot hold a result.
     """
     signature = "->".join(",".join(["()"] * count) for count in (nin, nout))
-    return gufunc(func, signature=signature, vectorize=True, output_dtypes=dtype)
+    keeps_objects = all(one is object for one in (dtype if type(dtype) is list else [dtype]))
+    on_chunks = partial(_of_each_element, func, nout, keeps_objects)
+    return gufunc(on_chunks, signature=signature, output_dtypes=dtype)

@@ -151,6 +151,8 @@ def around(a: Any, decimals: int = 0, out: Any = None) -> Array:
     elif policy.overflows_like_numpy and decimals != 0 and x.dtype.kind == "f":
         unit, whole = math.prod([10.0] * min(abs(decimals), 309)), FUNCTIONS["round"]
         made = whole(x * unit) / unit if decimals > 0 else whole(x / unit) * unit
+    elif policy.overflows_like_numpy and decimals < 0 and x.dtype.kind in "iu" and x.itemsize < 8:
+        made = make.around(x.astype(np.int64), decimals).astype(x.dtype)
     return assigned_to_out("around", made, out)
 
 

@@ -60,11 +60,13 @@ def _parts(source: Any, target: Any) -> list[Array]:
 
 
 def _plain(masked: Any) -> Any:
+    if policy.drops_masks_in_where:  # NumPy's assignment takes the elements under the mask
+        return masked.data
     if not masked._was_clear:
         raise MaskError("store: the target cannot hold a mask; store x.filled(value) instead")
     if masked._was_clear < DERIVED:
         return masked._unmasked()
-    return masked.data if policy.drops_masks_in_where else with_invalid_as_nan(masked)
+    return with_invalid_as_nan(masked)
 
 
 def _unit_at(unit: Unit, index: int) -> range:

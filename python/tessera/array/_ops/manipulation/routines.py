@@ -14,6 +14,7 @@ from tessera._graph.collections import ARRAYS
 from tessera._graph.layout.order import ordered
 from tessera._util.warnings import warn_unknown
 from tessera.array._base.chunk_types import is_foreign
+from tessera.array._base.chunks import axes_in
 from tessera.array._ops.convert import asarray as converted
 from tessera.array._ops.convert import (
     check_device,
@@ -256,15 +257,15 @@ def shape(a: Any) -> tuple[int, ...]:
     return converted(a, copy=None).shape
 
 
-def size(a: Any, axis: int | None = None) -> int:
+def size(a: Any, axis: int | tuple[int, ...] | None = None) -> int:
     """Return the number of elements of an array.
 
     Parameters
     ----------
     a : array_like
         Input array.
-    axis : int, optional
-        Count only along this axis.
+    axis : int or tuple of int, optional
+        Count only along these axes.
 
     Returns
     -------
@@ -275,7 +276,9 @@ def size(a: Any, axis: int | None = None) -> int:
     -----
     Dask does not have this function.
     """
-    return math.prod(shape(a)) if axis is None else shape(a)[axis]
+    sizes = shape(a)
+    axes = range(len(sizes)) if axis is None else axes_in(axis, len(sizes), "size")
+    return math.prod(sizes[one] for one in axes)
 
 
 def iscomplexobj(x: Any) -> bool:

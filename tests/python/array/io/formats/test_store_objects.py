@@ -68,8 +68,12 @@ def test_targets_that_cannot_be_written_are_refused():
         x.store(da.zeros(3))
     with pytest.raises(NotImplementedError, match="slices and integers"):
         x.store(np.zeros(5), regions=([0, 2, 4],))
+
+
+@pytest.mark.direct
+def test_a_target_that_cannot_hold_a_mask_is_refused():
     with pytest.raises(NotImplementedError, match="cannot hold a mask"):
-        da.ma.masked_equal(x, 1).store(np.zeros(3))
+        da.ma.masked_equal(da.ones(3), 1).store(np.zeros(3))
 
 
 def test_a_netcdf_variable_grows_and_takes_a_mask(tmp_path, anywhere):

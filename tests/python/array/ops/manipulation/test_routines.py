@@ -125,3 +125,39 @@ def test_corners_of_large_triangles(size):
             got = x[row : row + 3].compute()
             wanted = np.arange(3) - np.arange(row, row + 3)[:, None] <= k
             np.testing.assert_array_equal(got, wanted)
+
+
+@pytest.mark.direct
+def test_a_function_of_scalars_does_not_cut_its_results():
+    def halved(value):
+        return value / 2 if value > 1 else 0
+
+    x = da.arange(5, chunks=2)
+    with pytest.raises(TypeError, match="does not fit the declared int64"):
+        da.frompyfunc(halved, 1, 1)(x).compute()
+    assert da.frompyfunc(halved, 1, 1, dtype=float)(x).compute().tolist() == [0, 0, 1, 1.5, 2]
+    quotient, rest = da.frompyfunc(divmod, 2, 2)(x[3], 2)
+    assert da.compute(quotient, rest) == (1, 1)
+
+
+@pytest.mark.direct
+def test_numpys_take_flattens_and_size_takes_several_axes():
+    values = np.arange(24).reshape(2, 3, 4)
+    x = da.from_array(values, 2)
+    assert np.take(x, [1, 13]).compute().tolist() == [1, 13]
+    assert np.take(x, [1], 2).compute().tolist() == np.take(values, [1], 2).tolist()
+    assert [np.size(x, axis) for axis in (None, 1, (0, -1), ())] == [24, 3, 8, 1]
+
+
+def test_numpys_functions_take_their_arguments_in_numpys_order():
+    values = np.arange(24).reshape(2, 3, 4) % 5
+    x = da.from_array(values, 2)
+    for function, rest in [
+        (np.any, (1, None, True)),
+        (np.max, (1, None, True)),
+        (np.sum, (1, "f4", None, True)),
+        (np.std, (1, None, None, 1, True)),
+        (np.median, (1, None, False, True)),
+    ]:
+        want = function(values, *rest)
+        np.testing.assert_allclose(function(x, *rest).compute(), want, strict=True)
