@@ -33,7 +33,7 @@ def _tolerance_of(lines):
     text = "".join(lines)
     if "f2" in text:
         return HALF_TOLERANCE
-    return SINGLE_TOLERANCE if re.search("f4|t32|[iu][12]'|fit", text) else DOUBLE_TOLERANCE
+    return SINGLE_TOLERANCE if re.search("f4|c8|t32|[iu][12]'|fit", text) else DOUBLE_TOLERANCE
 
 
 def _are_close(p, q, tolerance):

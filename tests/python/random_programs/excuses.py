@@ -24,6 +24,7 @@ GROUPS = r"\.(groupby|groupby_bins|resample|xarray_reduce|groupby_reduce|groupby
 WINDOWS = r"\.(rolling|cumulative)\("
 UNIQUE = r"xp\.unique(_values)?\(a\)"
 INTERPOLATION = r"\.interpolate_na\(.*\)"
+NEGATIVE_KEY = r"dict\(\[\((-\d),"
 WITHOUT_BOTTLENECK = [("bottleneck=True", "bottleneck=False")]
 # Without bottleneck, xarray fails for the windows of booleans.
 AROUND_BOTTLENECK = [
@@ -41,6 +42,7 @@ MASKED_PADDING = [(r"xp\.pad\(", "references.pad_of_masked(")]
 AROUND_FLOX = [(r"^setup\((?!.*flox)", "setup(flox=False, "), (r"^setup\(", "setup(mended=True, ")]
 
 EXCUSES = {
+    "negative-axis-key": Excuse(NEGATIVE_KEY, ANY_KIND, [(NEGATIVE_KEY, r"dict([(a.ndim\1,")]),
     "rolling-ddof": Excuse(WINDOWS + r".*\.(std|var)\(ddof=", ANY_KIND, AROUND_BOTTLENECK),
     "rolling-skipna": Excuse(
         WINDOWS + r".*\.(std|var|median)\(.*skipna=False", ANY_KIND, [KEEPING_NAN]

@@ -18,14 +18,15 @@ from random_programs.templates import expand
 
 VOCABULARIES = {
     "arrays": ("arrays",),
-    "routines": ("arrays", "routines", "submodules"),
-    "xarray": ("xarray",),
+    "routines": ("arrays", "array_idioms", "routines", "submodules"),
+    "xarray": ("xarray", "xarray_idioms"),
     "pipelines": ("pipelines",),
 }
 FAMILY_WEIGHTS = {"arrays": 20, "routines": 28, "xarray": 50, "pipelines": 2}
 ENGINE_WEIGHTS = {"usual": 8, "divided": 3, "tiny": 4, "tight": 3, "workers": 1, "direct": 2}
 ATTEMPTS = 16  # to add a step
 REFUSED_SHARE = 0.04  # of the steps that NumPy refuses, with which a program ends all the same
+NEGATIVE_SHARE = 0.3  # of the axes
 ELEMENTS_MAX = 60_000
 STEP_BYTES_MAX = 2**30
 PIPELINE_SHAPE = 120, 18, 20  # larger than the lowest memory limits of the engine "tight"
@@ -35,7 +36,8 @@ SETUP = (
     "{?{?, chunk_size='{64|400}B'}}{?, translate='always'}"
 )
 ELEMENTS = (
-    "{?, dtype='{f4|f4|f4|i8|i4|i2|i1|u1|u1|u8|?|?|c16|f2|M8[ns]|M8[s]|m8[ns]|U3}'}"
+    "{?, dtype='{f4|f4|f4|i8|i4|i2|i1|u1|u1|u8|?|?|c16|f2|M8[ns]|M8[s]|m8[ns]|U3"
+    "|{u2|u4|c8|m8[s]}|{>f4|>i2|M8[D]|S3}}'}"
     "{|, flavour='{nan|nan|holes|inf|zeros|ties|offset|extreme|constant}'|, flavour='{nan|holes}'}"
     "{?{?, layout='{transposed|broadcast|reversed}'}}"
 )
@@ -63,8 +65,8 @@ def sizes_of(a):
 def fields_of(a, rng):
     """Return the fields of a template.
 
-    `d` and `e` are dimensions, `i` and `j` axes, and `n` is the length of the first of them. `k` is
-    an index, `w` a window and `s` a shift.
+    `d` and `e` are dimensions, `i` and `j` axes that may count from the end, and `n` is the length
+    of the first of them. `k` is an index, `w` a window and `s` a shift.
     """
     sizes = sizes_of(a)
     spare = ["p", "q"] if hasattr(a, "sizes") else [0, 0]
@@ -72,7 +74,11 @@ def fields_of(a, rng):
     n = max(sizes.get(d, 1), 1)
     window = rng.choice([1, 2, 2, 3, 3, 4, n, n + 1, n // 2 + 1])
     shift = rng.choice([1, -1, 2, -3, 0, n, -n - 1])
-    return {"d": d, "e": e, "i": d, "j": e, "n": n, "k": rng.randrange(n), "w": window, "s": shift}
+    i, j = (
+        axis - len(sizes) if type(axis) is int and rng.random() < NEGATIVE_SHARE else axis
+        for axis in (d, e)
+    )
+    return {"d": d, "e": e, "i": i, "j": j, "n": n, "k": rng.randrange(n), "w": window, "s": shift}
 
 
 def _weighted(weights, rng):
@@ -96,6 +102,8 @@ def _shape(is_labelled, rng):
     if rng.random() < 0.25:  # long enough for the vector loops and the tiles of the kernels
         lengths = [33, 70, 150] if is_labelled else [33, 70, 150, 700, 4200]
         shape[rng.randrange(len(shape))] = rng.choice(lengths)
+    elif not is_labelled and rng.random() < 0.04:
+        shape.insert(rng.randrange(len(shape)), rng.choice([2, 3]))
     return tuple(shape)
 
 

@@ -12,6 +12,8 @@ HOURS_APART = {"hours": 7, "months": 730, "irregular": 72, "weeks": 168}
 
 def along(axis, key):
     """Return the index that applies `key` to one axis."""
+    if axis < 0:
+        return (..., key) + (slice(None),) * (-axis - 1)
     return (slice(None),) * axis + (key,)
 
 
@@ -39,8 +41,9 @@ def values(shape, seed, dtype, flavour):
     rng, kind = np.random.default_rng(seed), np.dtype(dtype).kind
     whole = rng.integers(*RANGES.get(flavour, (-9, 20)), shape)
     special = rng.random(shape) < 0.25
-    if kind == "U":
-        return np.array(STRINGS, dtype)[whole % len(STRINGS), ...]
+    if kind in "SU":
+        strings = STRINGS if kind == "U" else [one.encode() for one in STRINGS]
+        return np.array(strings, dtype)[whole % len(STRINGS), ...]
     if kind == "b":
         return np.array(whole > 3)
     if kind in "iu":

@@ -264,7 +264,7 @@ def judge(lines, eager=None):
     if not wrong:
         return Verdict("more precise")
     if all(_is_quantile_at_infinity(key, lines, ours, eager) for key in wrong):
-        return Verdict("quantile next to an infinity")
+        return Verdict("known as quantile-infinity")
     if all(_is_rank_among_nan(key, lines, ours, eager) for key in wrong):
         return Verdict("rank of a window with NaN")
     if all(_is_fill_of_file(key, lines, ours, eager, theirs) for key in wrong):

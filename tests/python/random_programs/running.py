@@ -22,7 +22,7 @@ import scipy.ndimage
 import xarray as xr
 
 from random_programs import files, helpers, inputs, references, sources
-from random_programs.libraries import IS_TESSERA, config, da, is_lazy
+from random_programs.libraries import ENGINE, IS_TESSERA, config, da, is_lazy
 from random_programs.mended import mended_flox
 
 NAMES = {name: value for name, value in vars(helpers).items() if not name.startswith("_")} | {
@@ -90,6 +90,10 @@ class Run(contextlib.ExitStack):
             self.enter_context(mended_flox())
         options = {"use_flox": flox, "use_bottleneck": bottleneck, "keep_attrs": keep_attrs}
         self.enter_context(xr.set_options(**options))
+        if ENGINE == "workers":  # as on Dask, workers have options of their own
+            from dask.distributed import get_client
+
+            get_client().run(xr.set_options, **options)
         settings = {"optimization.translate": translate} if IS_TESSERA else {"scheduler": "sync"}
         if chunk_size:
             settings["array.chunk-size"] = chunk_size
@@ -132,6 +136,11 @@ def _fill_of(a):
     return a[a.mask][:1].filled().reshape(())
 
 
+def _dtype_name(a):
+    """The byte order is not compared, because the engine holds only the native one."""
+    return str(a.dtype if getattr(a.dtype, "isnative", True) else a.dtype.newbyteorder("="))
+
+
 def observe(a):
     """Compute `a`, and return the outcome."""
     is_array = isinstance(a, da.Array | xr.DataArray | xr.Dataset | xr.Variable)
@@ -156,7 +165,7 @@ def observe(a):
         if np.ma.is_masked(elements) and elements.ndim > 0:
             facets["fill", name] = _fill_of(elements)
         facets["shape", name], facets["values", name] = elements.shape, elements
-        facets["dtype", name], facets["declared", name] = str(elements.dtype), str(declared.dtype)
+        facets["dtype", name], facets["declared", name] = map(_dtype_name, (elements, declared))
     return Outcome(
         facets,
         made,

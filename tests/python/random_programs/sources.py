@@ -58,7 +58,7 @@ def source(
     `chunks` has a style for each axis. By default there is one chunk, or those of the file.
     """
     data = inputs.values(shape, seed, dtype, flavour)
-    if run.way == "precise" and dtype in ("f2", "f4"):
+    if run.way == "precise" and dtype in ("f2", "f4", ">f4"):
         data = data.astype("f8")
     data = _in_layout(data, layout)
     sizes = tuple(map(inputs.chunks_of_axis, shape, chunks or [-1] * len(shape)))
