@@ -45,7 +45,7 @@ def _selects_without_nan(variables: Variables) -> bool:
     func = str(variables.get("func"))
     if variables.get("is_bool_array"):
         return func.endswith(("min", "max", "first", "last"))
-    return _kind(variables) in ("i", "u") and func.endswith(("first", "last"))
+    return _kind(variables) in ("i", "u", "S", "U") and func.endswith(("first", "last"))
 
 
 def _may_lose_infinity(variables: Variables) -> bool:
@@ -150,8 +150,8 @@ DIFFERENCES = (
         "flox-empty-group",
         ("groupby", "resample"),
         "flox casts the NaN of an empty group to `True` in the extremes and the first and last "
-        "elements of booleans, and to a number in the first and last elements of integers. "
-        "Tessera gives NaN.",
+        "elements of booleans, and to a number or a text in the first and last elements of integers "
+        "and strings. Tessera gives NaN.",
         ("flox.groupby_reduce",),
         _selects_without_nan,
     ),

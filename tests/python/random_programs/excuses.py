@@ -49,7 +49,7 @@ EXCUSES = {
     ),
     "rolling-infinity": Excuse(WINDOWS + r".*\.(sum|mean)\(", "f", WITHOUT_BOTTLENECK),
     "flox-nat": Excuse(GROUPS, "mM", AROUND_FLOX),
-    "flox-empty-group": Excuse(GROUPS + r".*(min|max|first|last)['(]", "biu", AROUND_FLOX),
+    "flox-empty-group": Excuse(GROUPS + r".*(min|max|first|last)['(]", "biuSU", AROUND_FLOX),
     "flox-infinity": Excuse(GROUPS + r".*(std|var|median|min|max|cumsum)['(]", "f", AROUND_FLOX),
     "flox-index": Excuse(GROUPS + r".*arg(min|max)'", "fmM", AROUND_FLOX),
     "flox-complex-variance": Excuse(GROUPS + r".*(std|var)['(]", "c", AROUND_FLOX),
@@ -66,13 +66,13 @@ EXCUSES = {
         ],
     ),
     "masked-push": Excuse(
-        r"da\.push\(", "f", [(r"da\.push\(lazy\(a\)", "references.push_of_masked(a")]
+        r"da\.push\(", "fmM", [(r"da\.push\(lazy\(a\)", "references.push_of_masked(a")]
     ),
     "histogram-weights": Excuse(
         r"xp\.histogram\(", "biu", [(r"weights=like\(a\)", "weights=like(a).astype(a.sum().dtype)")]
     ),
     "interpolated-strings": Excuse(
-        INTERPOLATION, "U", [(INTERPOLATION, r".astype(object)\g<0>.astype(str)")]
+        INTERPOLATION, "SU", [(INTERPOLATION, r".astype(object)\g<0>.astype(a.dtype.kind)")]
     ),
 }
 

@@ -19,9 +19,11 @@ from random_programs.running import RAISES, Outcome, execute, execute_tightly, f
 DASK_TASKS_MAX = 20_000
 MISSING_IN_DASK = re.compile(r"AttributeError: (module 'dask|'Array' object)")
 EMPTY_IN_DASK = re.compile("ValueError: zero-size array to reduction")
+EMPTY_CHUNK_IN_DASK = re.compile("any iteration dimensions are 0|cannot reshape array of size 0")
 UNSIZED_IN_DASK = re.compile("ValueError: Cannot call len.. on object with unknown chunk size")
 SETS_FILL_VALUE = re.compile("mask=.(filled|netcdf)|fill_value|masked_(equal|values)")
 CANCELLING = re.compile(r"\.(fft\.\w*fft\w?|(nan)?(std|var)|moment|cov)\(")
+TRANSFORM = re.compile(r"\.fft\.\w*fft\w?\(")
 PERTURBATIONS, NOISE_FACTOR = 8, 4
 REFUSALS = "TypeError", "NotImplementedError", "ChunkTypeError", "MaskError"
 
@@ -75,7 +77,7 @@ def _on_dask_if_possible(lines, ours):
     Tessera skips, it gets that input without the empty chunks.
     """
     theirs = on_dask(lines)
-    if "any iteration dimensions are 0" in theirs.error and not ours.error:
+    if EMPTY_CHUNK_IN_DASK.search(theirs.error) and not ours.error:
         return on_dask([line.replace("'empty'", "'uneven'") for line in lines])
     fails_if_empty = EMPTY_IN_DASK.match(theirs.error) and not ours.error
     needs_sizes = UNSIZED_IN_DASK.match(theirs.error) and not ours.error
@@ -168,6 +170,17 @@ def _is_rank_among_nan(key, lines, ours, eager):
     return not differences(Outcome({key: np.where(is_free, q, p)}), eager, lines)
 
 
+def _is_transform_of_infinity(key, lines, ours, eager):
+    """The algorithm of a Fourier transform decides which results become infinite and which NaN."""
+    if key[0] != "values" or not TRANSFORM.search(lines[-1]):
+        return False
+    p, q = ours.facets[key], eager.facets.get(key)
+    if q is None or p.shape != q.shape or not np.isinf(_operand(key, lines)).any():
+        return False
+    is_lost = ~np.isfinite(p) & ~np.isfinite(q)
+    return not differences(Outcome({key: np.where(is_lost, q, p)}), eager, lines)
+
+
 def _is_fill_of_file(key, lines, ours, eager, theirs):
     """netCDF4 sets a fill value only in chunks with gaps, and Dask resets those that differ."""
     if key[0] != "fill" or "mask='netcdf'" not in lines[1]:
@@ -225,6 +238,12 @@ def _is_width_of_strings(key, ours, theirs, engine):
     return is_dtype and bool(theirs.error) and ours.facets[key][:2] in ("<U", "|S")
 
 
+def _is_dtype_of_pandas(key, ours, eager, theirs):
+    """A lazy array holds intervals as objects. Dask raises an error for their dtype."""
+    is_interval = key[0] == "declared" and eager.facets.get(key, "").startswith("interval")
+    return is_interval and bool(theirs.error) and ours.facets[key] == "object"
+
+
 def _excuse(wrong, lines, ours):
     operand = execute(lines[:-1], "numpy").result
     for kind, corrected in excuses.corrected_programs(lines, operand):
@@ -254,6 +273,7 @@ def judge(lines, eager=None):
     if not is_ours_alone:
         wrong &= differences(ours, theirs, lines)
     wrong = {key for key in wrong if not _is_width_of_strings(key, ours, theirs, engine)}
+    wrong = {key for key in wrong if not _is_dtype_of_pandas(key, ours, eager, theirs)}
     if not wrong:
         return _judge_bits(lines, ours)
     if ours.error and len(lines) > 2 and _fails_on_dask_too(lines):
@@ -267,6 +287,8 @@ def judge(lines, eager=None):
         return Verdict("known as quantile-infinity")
     if all(_is_rank_among_nan(key, lines, ours, eager) for key in wrong):
         return Verdict("rank of a window with NaN")
+    if all(_is_transform_of_infinity(key, lines, ours, eager) for key in wrong):
+        return Verdict("transform of an infinity")
     if all(_is_fill_of_file(key, lines, ours, eager, theirs) for key in wrong):
         return Verdict("fill value of the file")
     if all(_is_default_fill(key, lines, ours) for key in wrong):

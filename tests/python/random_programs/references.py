@@ -115,7 +115,10 @@ def push_of_masked(a, n, axis):
     if not np.ma.isMaskedArray(a) or (n is not None and n < a.shape[axis] - 1):
         raise ValueError("this is the reference only for masked arrays without a limit")
     made = a.copy()
-    steps, last = np.moveaxis(made.data, axis, 0), np.nan
+    steps, last = (
+        np.moveaxis(made.data, axis, 0),
+        np.array("nan" if a.dtype.kind == "f" else "NaT", a.dtype),
+    )
     for i, is_hidden in enumerate(np.moveaxis(np.ma.getmaskarray(a), axis, 0)):
         steps[i] = last = np.where(is_hidden | np.isnan(steps[i]), last, steps[i])
     return made

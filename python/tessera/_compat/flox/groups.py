@@ -158,6 +158,9 @@ def _of_numbers(x: Any, codes: Any, size: int, func: str, options: dict[str, Any
     name, skips = func.removeprefix("nan"), func.startswith("nan")
     if name == "quantile" or (name == "median" and x.dtype.kind != "c"):
         return _quantile(x, codes, size, name, options.get("q", 0.5), skips)
+    if name == "mean" and x.dtype.kind == "c":  # NumPy's quotient is NaN beside an infinite part
+        count = grouped(x, codes, size, "nancount" if skips else "count", 0)
+        return (grouped(x, codes, size, func.replace(name, "sum"), 0) / count).astype(x.dtype)
     ddof = options.get("ddof", 0)
     require(ddof >= 0, "ddof is negative")
     if ddof <= 1:

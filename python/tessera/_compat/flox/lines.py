@@ -31,7 +31,8 @@ def _example(x: Any, ndim: int, given: Request, options: dict[str, Any]) -> Any:
     """Return flox's result for one element. It has the dtype, and an axis for any quantiles."""
     sample, by = np.ones((1,) * x.ndim, x.dtype), np.zeros((1,) * ndim, np.int64)
     is_counting = str(options["func"]).removeprefix("nan") in COUNTING
-    if not (has_fixed_size(x.dtype) or is_counting or given.dtype is not None):
+    is_end = str(options["func"]).endswith(("first", "last"))  # which casts nothing
+    if not (has_fixed_size(x.dtype) or is_counting or (given.dtype is not None and not is_end)):
         return sample.astype(object)[(0,) * (len(options["axis"]) - 1)]
     # For sorted labels, as the sample's are, flox would choose an engine that takes fewer dtypes.
     if given.dtype is not None and str(options["func"]).endswith(("mean", "median")):

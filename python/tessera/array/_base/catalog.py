@@ -135,6 +135,13 @@ def _gives_list_of_one(call: Any) -> bool:
     return np.ndim(call[0]) == 1 if axis is None else np.shape(axis) == (1,)
 
 
+def _promotes_ends(call: Any) -> bool:
+    """Dask joins the ends of `ediff1d` in the common dtype, where NumPy casts them."""
+    ends = (x for x in (call["to_begin"], call["to_end"]) if x is not None)
+    dtypes = {x.dtype if hasattr(x, "dtype") else np.asarray(x).dtype for x in ends}
+    return hasattr(call[0], "dtype") and not all(np.can_cast(x, call[0].dtype) for x in dtypes)
+
+
 def _infers_other_axes(call: Any) -> bool:
     """Without `axes`, Dask transforms the first `len(s)` axes, and `fft2` always the last two."""
     if call["axes"] is not None:
@@ -145,7 +152,7 @@ def _infers_other_axes(call: Any) -> bool:
 
 def _sums_short_integers(call: Any) -> bool:
     """Dask adds the products of its chunks in 64 bits, where NumPy wraps around."""
-    dtypes = [x.dtype for x in call.args if isinstance(x, (_core.Array, np.ndarray))]
+    dtypes = [x.dtype for x in call.args if hasattr(x, "dtype")]
     if not dtypes or call["dtype"] is not None or any(x.kind not in "biu" for x in dtypes):
         return False
     return np.result_type(*dtypes).itemsize < 8
@@ -293,7 +300,14 @@ _add(
 
 ALONG = Traits(Kind.OTHER, "general.resized")
 _add("diff", ALONG, chunks="joins.differenced", masks=Masks.PASSED, replay=Replay.STEPS)
-_add("ediff1d", ALONG, chunks="joins.flat_differenced", masks=Masks.PASSED, replay=Replay.STEPS)
+_add(
+    "ediff1d",
+    ALONG,
+    chunks="joins.flat_differenced",
+    masks=Masks.PASSED,
+    replay=Replay.STEPS,
+    leaves_to_dask=_promotes_ends,
+)
 _add(
     "gradient",
     ALONG,
@@ -302,7 +316,7 @@ _add(
     leaves_to_dask=_gives_list_of_one,
     least_chunks=_whole_stencils,
 )
-_add("argsort sort", ALONG, heeds_clear_masks=True)
+_add("argsort sort", ALONG, chunks="general.ordered", heeds_clear_masks=True)
 _add("argpartition convolve correlate lexsort partition", ALONG)
 _add("interp_along_axis stats.rankdata", ALONG, chunks="general.inherited")
 _add(

@@ -14,7 +14,7 @@ from tessera import _core
 from tessera._graph.layout.parts import build_parts
 from tessera._runtime.chunk_sizes import largest, total
 from tessera.array._base.auto_chunks import Axis, regular, tolerance
-from tessera.array._base.chunks import axes_in, has_automatic, normalize_chunks
+from tessera.array._base.chunks import auto_bytes, axes_in, has_automatic, normalize_chunks
 from tessera.array._base.stored_grids import grid_of
 from tessera.array._chunking.axes import (
     chunks_of,
@@ -24,7 +24,7 @@ from tessera.array._chunking.axes import (
     whole,
 )
 from tessera.array._chunking.calls import LISTED_MAX, Call
-from tessera.array._chunking.windows import narrowed
+from tessera.array._chunking.windows import narrowed, with_whole_axes
 
 
 def single(call: Call, made: Any) -> Sequence[Axis] | None:
@@ -166,6 +166,14 @@ def ranked(call: Call, made: Any) -> Sequence[Axis] | None:
         wish = [-1 if axis in axes else "auto" for axis in range(x.ndim)]
         chunks = normalize_chunks(wish, x.shape, dtype=x.dtype, previous_chunks=chunks)
     return _without_axes(chunks, call, made)
+
+
+def ordered(call: Call, made: Any) -> Sequence[Axis] | None:
+    """Dask sorts whole lines. One that exceeds an automatic chunk stays divided, to fit in memory."""
+    chunks, axis = chunks_of(call[0]), call["axis"]
+    if axis is None or not made.size or made.shape[axis] * made.itemsize > auto_bytes():
+        return resized(call, made)
+    return with_whole_axes(chunks, [axis % made.ndim])
 
 
 def scanned(call: Call, made: Any) -> Sequence[Axis] | None:

@@ -142,9 +142,9 @@ def _binary(function: Callable[..., Array], swapped: bool) -> Callable[[Array, A
         if self._backing is not None and has_grid(self):
             if has_own_way(other, self):
                 return NotImplemented
+        elif compares and _is_no_element(self, other) and not has_own_way(other, self):
+            return _unequal(name, self)
         elif not convert.is_operand(other):
-            if compares and _is_no_element(self, other) and not has_own_way(other, self):
-                return _unequal(name, self)
             if (other := _converted(self, other, compares)) is NotImplemented:
                 return NotImplemented
         elif name == "power" and not swapped and _squares_truths(self, other):

@@ -187,9 +187,11 @@ def _searching(name: str, a: Any, b: Any, *args: Any) -> Any:
 
 
 def _unique(name: str, x: Any, equal_nan: bool, *args: Any) -> Any:
-    if not equal_nan:
-        raise TypeError(f"unique: equal_nan=False is not supported for {x.dtype}")
-    made = getattr(_core.routines, name)(_keys(x), True, *args)
+    keys = _keys(x)
+    if not equal_nan:  # the keys of all NaT are equal
+        message = "unique: several NaT cannot be kept apart; pass equal_nan=True to unique"
+        keys = make.require(keys, REDUCTIONS["sum"](stored(x) == NAT) <= 1, message)
+    made = getattr(_core.routines, name)(keys, True, *args)
     if name == "unique":
         return _of_keys(made, x.dtype)
     return _of_keys(made[0], x.dtype), *made[1:]

@@ -68,3 +68,12 @@ def test_numpy_gets_what_neither_library_can_do_lazily(call, values, is_from_fun
     with pytest.warns(FutureWarning, match="numpy"):
         made = call(x)
     assert made.tolist() == call(values).tolist()
+
+
+def test_the_ends_of_ediff1d_promote_its_dtype():
+    assert_same(da.ediff1d(da.arange(3, dtype="u1", chunks=2), to_end=-1), np.array([1, 1, -1]))
+
+
+@pytest.mark.parametrize("name", ["sort", "argsort"])
+def test_a_sorted_axis_is_one_chunk(name):
+    assert getattr(da, name)(da.ones((4, 6), chunks=2), axis=0).chunks == ((4,), (1,) * 6)

@@ -174,3 +174,9 @@ def test_a_netcdf_variable_keeps_its_fill_value_whatever_meta_has(tmp_path):
         variable[:] = np.ma.masked_equal([1, 2, 3], 2)
         x = da.from_array(variable, 2, lock=True, meta=np.ma.array(np.empty(0, "i2"), mask=True))
         assert da.ma.filled(x).compute().tolist() == [1, -9, 3]
+
+
+def test_a_comparison_with_none_keeps_an_undeclared_mask():
+    made = undeclared(GAPS) != None  # noqa: E711
+    assert made.compute().tolist() == [[True, None, True], [True, True, None]]
+    assert da.argwhere(da.ma.filled(made, False)).compute().shape == (4, 2)

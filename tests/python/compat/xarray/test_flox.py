@@ -139,3 +139,10 @@ def test_unusual_calls_have_the_meaning_of_flox(name):
     expected = groupby_reduce(data, by, **options)[0]
     assert (found.shape, found.dtype) == (expected.shape, expected.dtype)
     np.testing.assert_array_equal(found.compute(), expected, strict=True)
+
+
+def test_a_complex_mean_is_nan_beside_an_infinite_part():
+    values = np.array([np.inf + 1j, 2 + 1j, 3 + 2j, 5 + 4j], "c8")
+    got = groupby_reduce(da.from_array(values, 3), np.array([0, 0, 1, 1]), func="mean")[0].compute()
+    assert (got.dtype, got[0].real, got[1]) == ("c8", np.inf, 4 + 3j)
+    assert np.isnan(got[0].imag)

@@ -161,3 +161,12 @@ def test_numpys_functions_take_their_arguments_in_numpys_order():
     ]:
         want = function(values, *rest)
         np.testing.assert_allclose(function(x, *rest).compute(), want, strict=True)
+
+
+def test_unique_counts_takes_times_unless_it_has_to_keep_several_nat_apart():
+    times = np.array([3, "NaT", 1, 3], "M8[h]")
+    got = da.compute(*da.unique_counts(da.from_array(times, 3)))
+    for found, want in zip(got, np.unique_counts(times), strict=True):
+        np.testing.assert_array_equal(found, want, strict=True)
+    with pytest.raises(ValueError, match="several NaT"):
+        da.unique_counts(da.from_array(times[[1, 1]]))[1].compute()
