@@ -82,7 +82,7 @@ def test_only_what_the_run_on_tessera_has_written_is_equal():
     assert "(to_zarr of [200:300] of a target of the type Array)\n" in report
     assert re.search(r"output of left\.npy\n +- it is older than the run", report)
     assert "only the run on Tessera has this result" not in report
-    assert "(store of [0:100] of a target of the type Array), and 3 more results" in report
+    assert "(store of own.zarr), and 4 more results" in report
     for name in "regions.zarr", "skipped.zarr":
         np.testing.assert_array_equal(zarr.open_array(name)[:], np.arange(1.0, 401.0))
     assert (np.load("left.npy"), Path("truncated.nc").read_text()) == (1, "text")

@@ -114,9 +114,9 @@ def _deletes_few(call: Any) -> bool:
 
 
 def _has_complex_or_no_moments(call: Any) -> bool:
-    """The moment of an empty masked array is masked."""
+    """The moment of an empty masked array is masked, and Dask's first two are constants."""
     is_empty = isinstance(call[0], Masked) and call[0]._is_counted and call[0].size == 0
-    return is_empty or _for_dtypes("FD")(call)
+    return is_empty or call["order"] in (0, 1) or _for_dtypes("FD")(call)
 
 
 def _computes_in_integers(call: Any) -> bool:

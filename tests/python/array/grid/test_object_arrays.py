@@ -280,3 +280,8 @@ def test_selections_by_one_mask_are_combined_without_counting():
     made = (x + y * x)[x > 5]
     assert source.count == 0
     assert made.compute().tolist() == [-66, -91]
+
+
+def test_the_method_take_flattens_objects_too():
+    values = np.arange(6).reshape(2, 3).astype(object)
+    assert da.from_array(values, 2).take([1, 4]).compute().tolist() == [1, 4]

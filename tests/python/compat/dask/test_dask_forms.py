@@ -77,3 +77,7 @@ def test_the_ends_of_ediff1d_promote_its_dtype():
 @pytest.mark.parametrize("name", ["sort", "argsort"])
 def test_a_sorted_axis_is_one_chunk(name):
     assert getattr(da, name)(da.ones((4, 6), chunks=2), axis=0).chunks == ((4,), (1,) * 6)
+
+
+def test_the_moment_of_order_zero_is_one_whatever_the_degrees_of_freedom():
+    assert_same(da.moment(da.from_array(CUBE, 2), 0, axis=(0, 1), ddof=1), np.ones(4))

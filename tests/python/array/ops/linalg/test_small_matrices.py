@@ -2,6 +2,7 @@
 """Stacks of small matrices, vectors and narrow matrices, which have loops of their own."""
 
 import itertools
+from functools import partial
 
 import numpy as np
 import pytest
@@ -23,14 +24,15 @@ def same(got, want):
 
 @pytest.mark.parametrize("dtype", [*FLOATS, "int32", "uint64", "int8", "complex64"])
 def test_stacks_of_small_products(dtype):
+    einsum = partial(da.einsum, dtype=dtype)  # Dask mode would add short integers in 64 bits
     for m, k, n in itertools.product((1, 7), range(1, 6), range(1, 6)):
         a, b = whole_numbers((2, 11, m, k), dtype), whole_numbers((11, n, k), dtype).mT
         x, y = da.from_array(a, chunks=(2, 6, 5, 3 + n % 3)), da.from_array(b, chunks=6)
         same(x @ y, a @ b)
         same(x[:, ::-1] @ y[0], a[:, ::-1] @ b[0])
         for subscripts in ("snik,nk->sni", "snik,nk->ins"):
-            same(da.einsum(subscripts, x, y[..., 0]), np.einsum(subscripts, a, b[..., 0]))
-        same(da.einsum("nk,nkj->nj", x[0, :, 0], y), np.einsum("nk,nkj->nj", a[0, :, 0], b))
+            same(einsum(subscripts, x, y[..., 0]), np.einsum(subscripts, a, b[..., 0]))
+        same(einsum("nk,nkj->nj", x[0, :, 0], y), np.einsum("nk,nkj->nj", a[0, :, 0], b))
 
 
 @pytest.mark.parametrize("dtype", FLOATS)
