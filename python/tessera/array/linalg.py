@@ -20,6 +20,7 @@ from numpy.linalg import LinAlgError
 from tessera.array._base.calls import make
 from tessera.array._base.missing import explain_missing as _explain_missing
 from tessera.array._ops.convert import asarray
+from tessera.array._ops.linalg import einsum as _einsum
 from tessera.array._ops.linalg import products as _products
 from tessera.array._ops.linalg.decompose import (
     QRResult,
@@ -32,7 +33,6 @@ from tessera.array._ops.linalg.decompose import (
     svdvals,
     tsqr,
 )
-from tessera.array._ops.linalg.einsum import einsum
 from tessera.array._ops.linalg.norms import cond, matrix_norm, norm, vector_norm
 from tessera.array._ops.linalg.products import matmul, tensordot, vecdot
 from tessera.array._ops.linalg.solve import (
@@ -136,7 +136,7 @@ def multi_dot(arrays: Sequence[Any]) -> Array:
     for end in (0, -1):
         if asarray(arrays[end]).ndim == 1:
             del axes[end][end]
-    return einsum(*(part for pair in zip(arrays, axes, strict=True) for part in pair))
+    return _einsum.einsum(*(part for pair in zip(arrays, axes, strict=True) for part in pair))
 
 
 def cross(x1: Any, x2: Any, /, *, axis: int = -1) -> Array:

@@ -75,8 +75,12 @@ def test_a_function_without_masks_takes_a_source_until_something_is_masked():
     np.testing.assert_array_equal(da.partition(-x[0, 2:5], 1).compute(), [-4, -3, -2])
     with pytest.raises(NotImplementedError, match="does not support masked arrays"):
         da.partition(x, 1).compute()
+
+
+@pytest.mark.direct
+def test_a_plain_target_takes_a_source_until_something_is_masked():
     with pytest.raises(NotImplementedError, match="does not support masked arrays"):
-        x.store(np.zeros(DATA.shape))
+        da.from_array(Source(DATA), 3).store(np.zeros(DATA.shape))
 
 
 def test_functions_of_masks_find_a_mask_that_was_not_declared():

@@ -81,3 +81,10 @@ def test_a_sorted_axis_is_one_chunk(name):
 
 def test_the_moment_of_order_zero_is_one_whatever_the_degrees_of_freedom():
     assert_same(da.moment(da.from_array(CUBE, 2), 0, axis=(0, 1), ddof=1), np.ones(4))
+
+
+@pytest.mark.filterwarnings("ignore::FutureWarning")
+def test_multi_dot_keeps_short_integers():
+    x = da.ones((3, 3), dtype="i2", chunks=2)
+    np.testing.assert_array_equal(np.linalg.multi_dot([x, x, x]), np.full((3, 3), 9, "i2"))
+    assert np.linalg.multi_dot([x, x, x]).dtype == "i2"

@@ -124,12 +124,13 @@ def gradient(
 
     Notes
     -----
-    Chunks may have any size. Dask requires at least `edge_order + 1` elements in each.
+    Chunks may have any size. Dask requires at least `edge_order + 1` elements in each. Under
+    `python -m tessera`, as in Dask, a single result is in a list unless `axis` is a number.
 
     Examples
     --------
     >>> import tessera.array as da
-    >>> da.gradient(da.asarray([0, 1, 4, 9], chunks=2)).compute()
+    >>> da.gradient(da.asarray([0, 1, 4, 9], chunks=2), axis=0).compute()
     array([1., 2., 4., 5.])
     """
     x = asarray(f)

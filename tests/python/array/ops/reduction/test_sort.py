@@ -5,6 +5,7 @@ import numpy as np
 import pytest
 import tessera.array as da
 from grids import DTYPES, GRIDS, extremes, same
+from tessera._graph.layout.parts import in_parts
 
 ALL = (*DTYPES, "float16", "complex64", "complex128")
 # Lines that no task holds: alone, ragged, and across and between other axes.
@@ -28,7 +29,7 @@ def test_sorts_are_stable_in_both_directions(dtype):
     for data, x in cases(dtype):
         same(da.sort(x, None), np.sort(data, None, "stable"))
         for axis in range(data.ndim):
-            assert da.sort(x, axis).chunks == x.chunks
+            assert in_parts(da.sort(x, axis)).chunks == x.chunks
             same(da.sort(x, axis, descending=True), np.flip(np.sort(data, axis, "stable"), axis))
             same(x.argsort(axis), np.argsort(data, axis, "stable"))
             same(x.argsort(axis, descending=True), falling(data, axis))
