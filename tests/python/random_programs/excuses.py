@@ -72,7 +72,9 @@ EXCUSES = {
         r"xp\.histogram\(", "biu", [(r"weights=like\(a\)", "weights=like(a).astype(a.sum().dtype)")]
     ),
     "interpolated-strings": Excuse(
-        INTERPOLATION, "SU", [(INTERPOLATION, r".astype(object)\g<0>.astype(a.dtype.kind)")]
+        INTERPOLATION,
+        "SU",
+        [(f"^a = (.*)({INTERPOLATION})", r"a = references.on_objects(\1, lambda x: x\2)")],
     ),
 }
 

@@ -110,6 +110,15 @@ def matmul_of_masked(a, b):
     return np.ma.masked_array(np.ma.filled(a, 0) @ np.ma.filled(b, 0), ~pairs)
 
 
+def on_objects(a, call):
+    """Apply `call` to an object of xarray, with its strings as objects meanwhile."""
+    ds = a if hasattr(a, "data_vars") else a.to_dataset(name="the array")
+    kinds = {name: x.dtype.kind for name, x in ds.items() if x.dtype.kind in "SU"}
+    made = call(ds.assign({name: ds[name].astype(object) for name in kinds}))
+    made = made.assign({name: made[name].astype(kind) for name, kind in kinds.items()})
+    return made if ds is a else made["the array"].rename(a.name)
+
+
 def push_of_masked(a, n, axis):
     """Fill NaN from the last element that is neither NaN nor masked, one step after another."""
     if not np.ma.isMaskedArray(a) or (n is not None and n < a.shape[axis] - 1):

@@ -138,7 +138,8 @@ def _fill_of(a):
 
 def _dtype_name(a):
     """The byte order is not compared, because the engine holds only the native one."""
-    return str(a.dtype if getattr(a.dtype, "isnative", True) else a.dtype.newbyteorder("="))
+    is_swapped = isinstance(a.dtype, np.dtype) and not a.dtype.isnative
+    return str(a.dtype.newbyteorder("=") if is_swapped else a.dtype)
 
 
 def observe(a):

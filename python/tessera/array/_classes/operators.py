@@ -76,7 +76,8 @@ def _converted(x: Array, other: Any, compares: bool) -> Any:
 def _is_no_element(x: Array, other: Any) -> bool:
     """Whether `other` is an object such as None, which no number or string is equal to."""
     kind: Any = type(other)
-    is_plain = kind.__eq__ is object.__eq__ and not hasattr(kind, "__len__")
+    is_by_identity = other is None or kind.__eq__ is object.__eq__  # None may have its own method
+    is_plain = is_by_identity and not hasattr(kind, "__len__")
     return is_plain and x.dtype.kind in "biufcSU" and not hasattr(kind, "__array__")
 
 
@@ -142,9 +143,9 @@ def _binary(function: Callable[..., Array], swapped: bool) -> Callable[[Array, A
         if self._backing is not None and has_grid(self):
             if has_own_way(other, self):
                 return NotImplemented
-        elif compares and _is_no_element(self, other) and not has_own_way(other, self):
-            return _unequal(name, self)
         elif not convert.is_operand(other):
+            if compares and _is_no_element(self, other) and not has_own_way(other, self):
+                return _unequal(name, self)
             if (other := _converted(self, other, compares)) is NotImplemented:
                 return NotImplemented
         elif name == "power" and not swapped and _squares_truths(self, other):

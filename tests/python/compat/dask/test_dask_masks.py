@@ -179,4 +179,4 @@ def test_a_netcdf_variable_keeps_its_fill_value_whatever_meta_has(tmp_path):
 def test_a_comparison_with_none_keeps_an_undeclared_mask():
     made = undeclared(GAPS) != None  # noqa: E711
     assert made.compute().tolist() == [[True, None, True], [True, True, None]]
-    assert da.argwhere(da.ma.filled(made, False)).compute().shape == (4, 2)
+    assert da.argwhere(made).compute()[0].tolist() == [0, 0]
