@@ -326,10 +326,12 @@ def frompyfunc(func: Any, nin: int, nout: int, *, dtype: Any = None) -> Any:
     Notes
     -----
     In NumPy and Dask, the results always have the dtype object, and so they have under
-    `python -m tessera` unless you give `dtype`. Otherwise the compute raises TypeError if the dtype
-    cannot hold a result.
+    `python -m tessera` unless you give `dtype`. The results are cast to a dtype that you give. If
+    an inferred one cannot hold a result, the compute raises TypeError.
     """
     signature = "->".join(",".join(["()"] * count) for count in (nin, nout))
     keeps_objects = all(one is object for one in (dtype if type(dtype) is list else [dtype]))
+    if dtype is not None and not keeps_objects:  # this form can be translated
+        return gufunc(func, signature=signature, vectorize=True, output_dtypes=dtype)
     on_chunks = partial(_of_each_element, func, nout, keeps_objects)
     return gufunc(on_chunks, signature=signature, output_dtypes=dtype)
