@@ -223,9 +223,10 @@ def _with_removals(findings: list[Finding], dask: Recording, tessera: Recording)
     """A file that both runs have written differs if only one of them has left it."""
     shared = {x.location for x in dask.results} & {x.location for x in tessera.results}
     theirs, ours = set(dask.outcome.removed), set(tessera.outcome.removed)
+    disputed = shared & (theirs ^ ours)
 
     def judged(finding: Finding) -> Finding:
-        if (location := finding.result.location) not in shared & (theirs ^ ours):
+        if (location := finding.result.location) not in disputed:
             return finding
         text = f"only the run on {'Dask' if location in theirs else 'Tessera'} has removed it"
         return finding._replace(verdict=Verdict.DIFFERENT, remarks=[text])
