@@ -137,10 +137,11 @@ schedule(tess_array *x, enum tsi_target_mode mode)
         stop("out of memory");
     }
     for (uint32_t w = 0; w < WORKERS; w++) {
-        step(&crew, (struct tsi_sched_event){
-                        .kind = TSI_SCHED_WORKER_JOINED,
-                        .peer = CLIENT + 1 + w,
-                        .worker_joined = {1, UINT64_C(1) << 33, "worker", 0, 0, false}});
+        step(&crew, (struct tsi_sched_event){.kind = TSI_SCHED_WORKER_JOINED,
+                                             .peer = CLIENT + 1 + w,
+                                             .worker_joined = {.threads = 1,
+                                                               .memory_bytes = UINT64_C(1) << 33,
+                                                               .name = "worker"}});
     }
     step(&crew, (struct tsi_sched_event){.kind = TSI_SCHED_CLIENT_JOINED, .peer = CLIENT});
     step(&crew, (struct tsi_sched_event){.kind = TSI_SCHED_JOB_SUBMITTED,

@@ -24,7 +24,7 @@
 #define FLOPS_AGAIN_IN_ONE_MAX 10
 
 // Below this many elements, another operation costs more than any repetition.
-#define REPEATED_ELEMENTS_MIN tsi_threshold(32768)
+#define REPEATED_ELEMENTS_MIN ((double)tsi_threshold(32768))
 
 // The elements of a mask that may have to wait for the last of its readers.
 #define SHARED_MASK_MAX tsi_threshold(1 << 24)

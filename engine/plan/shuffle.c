@@ -164,8 +164,8 @@ tsi_shuffle_plan(struct tsi_plan_builder *builder, const struct tsi_shuffle *shu
                   *count + 5 > TSI_SHUFFLE_GRIDS_MAX;
         grids[*count] = stages.grid;
         const bool has_parts = cut(&stages, is_last ? needed : least);
-        if (has_slab &&
-            (!has_parts || before * chunk_bytes(&stages) / slab < tsi_threshold(PIECE_BYTES_MIN))) {
+        const double piece_bytes_min = (double)tsi_threshold(PIECE_BYTES_MIN);
+        if (has_slab && (!has_parts || before * chunk_bytes(&stages) / slab < piece_bytes_min)) {
             ++*count;
         }
         if (has_parts) {

@@ -20,7 +20,7 @@ get_chunks(enum tsi_backend_id backend, const void *contents)
 {
     const struct tsi_location location = {.backend = backend, .path = "", .contents = contents};
     const struct tsi_objects objects = {
-        .location = &location, .prefix = "a", .access = {nothing, 0}};
+        .location = &location, .prefix = "a", .access = {.allowed = nothing}};
     struct tsi_get gets[] = {{.key = "0.0", .bytes = 64},
                              {.key = "0.1", .is_range = true, .offset = -1, .bytes = 2}};
     tsi_objects_get(&objects, gets, 2, NULL);
