@@ -259,7 +259,7 @@ def loads(data: bytes | memoryview, *, is_own: bool = False, apart: Sequence[Any
     If nothing else uses `data`, pass `is_own`: large arrays then keep their elements there.
     `apart` has the buffers of a pickle that with_buffers() has not joined to them.
     """
-    import pickle
+    from tessera._serialize.unpickler import Unpickler
 
     body, *buffers = _split(data)
-    return pickle.loads(body, buffers=apart or (buffers if is_own else map(bytearray, buffers)))
+    return Unpickler(body, apart or (buffers if is_own else map(bytearray, buffers))).load()

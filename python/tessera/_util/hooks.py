@@ -7,6 +7,8 @@ Add none: docs/ARCHITECTURE.md has the alternatives, and scripts/layers.py count
 import importlib
 from typing import Any
 
+from tessera._util.imports import import_packages_of
+
 _HOMES = {
     "ArrayProtocol": "_compat.dask.array:ArrayProtocol",
     "ChunkGraph": "_compat.dask.chunk_graphs:ChunkGraph",
@@ -40,6 +42,7 @@ def __getattr__(name: str) -> Any:
     if name not in _HOMES:
         raise AttributeError(f"there is no hook {name!r}")
     home, _, attribute = _HOMES[name].partition(":")
+    import_packages_of(f"tessera.{home}")
     module = importlib.import_module(f"tessera.{home}")
     globals()[name] = getattr(module, attribute) if attribute else module
     return globals()[name]

@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: Apache-2.0
-"""Running code when another package is imported, without importing that package."""
+"""Imports that are safe among threads, and code that runs when another package is imported."""
 
 from __future__ import annotations
 
@@ -18,6 +18,18 @@ DISTRIBUTED_PARTS = (
     "security",
     "worker",
 )
+
+
+def import_packages_of(module: str) -> None:
+    """Import the packages that contain a module, beginning with the outermost one.
+
+    Before 3.15, Python locks a module before its packages. To import it at once then fails with a
+    deadlock if another thread is importing one of the packages, and that needs the module.
+    """
+    if package := module.rpartition(".")[0]:
+        import_packages_of(package)
+        if package in sys.modules or module not in sys.modules:  # a loaded module may lack one
+            __import__(package)
 
 
 class _Watcher:

@@ -47,6 +47,7 @@ def start_calls() -> None:
 
 def rest() -> None:
     """The worker has no tasks left, so unpickled objects may close their files."""
+    import tessera.array  # noqa: F401 - before its modules
     from tessera.array._functions.shipping import unpickled
 
     unpickled.rest()

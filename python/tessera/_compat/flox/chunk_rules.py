@@ -12,6 +12,7 @@ from typing import Any
 import numpy as np
 import pandas as pd  # type: ignore[import-untyped]
 
+import tessera.array  # noqa: F401 - before its modules
 from tessera import _core
 from tessera._runtime.chunk_sizes import largest, total
 from tessera.array._base.auto_chunks import Axis

@@ -7,6 +7,7 @@ from typing import Any
 
 import numpy as np
 
+import tessera.array  # noqa: F401 - before its modules
 from tessera._compat.patches import Function, wraps
 from tessera._graph.collections import ARRAYS, has_grid
 from tessera._runtime.fast_paths import DeclinedError, FastPath

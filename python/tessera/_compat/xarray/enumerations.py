@@ -10,6 +10,7 @@ from typing import Any
 
 import numpy as np
 
+import tessera.array  # noqa: F401 - before its modules
 from tessera import _core
 from tessera._graph.collections import is_expression
 from tessera.array._classes.array import Array

@@ -15,6 +15,7 @@ from functools import partial
 from importlib import import_module
 from typing import Any
 
+import tessera.array  # noqa: F401 - before its modules
 from tessera._runtime import sessions
 from tessera._runtime.fast_paths import FastPath, declining, engine_may_refuse
 from tessera.array._ops.io.entry import NativeDataset

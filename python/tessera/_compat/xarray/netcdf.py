@@ -19,6 +19,7 @@ from typing import Any
 
 import numpy as np
 
+import tessera.array  # noqa: F401 - before its modules
 from tessera import _core
 from tessera._compat.xarray.internals.engines import FileVariable, close_store, file_variable
 from tessera._compat.xarray.internals.managers import is_shared

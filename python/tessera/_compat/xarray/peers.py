@@ -16,6 +16,7 @@ from typing import Any
 from xarray import backends
 from xarray.backends.netCDF4_ import NETCDF4_PYTHON_LOCK
 
+import tessera.array  # noqa: F401 - before its modules
 from tessera._util.warnings import warn
 from tessera.array._ops.io.entry import Entry, NativeDataset, is_lacking
 from tessera.array._ops.io.files import File, is_url, split_at_file

@@ -12,6 +12,7 @@ from typing import Any
 
 import numpy as np
 
+import tessera.array  # noqa: F401 - before its modules
 from tessera._graph.collections import ARRAYS, has_grid
 from tessera._util import policy
 from tessera.array._functions.origins import is_recorded

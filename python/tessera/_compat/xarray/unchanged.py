@@ -15,6 +15,7 @@ from typing import Any
 
 import numpy as np
 
+import tessera.array  # noqa: F401 - before its modules
 from tessera._compat.xarray.internals.engines import FileVariable, file_variable, zarr_array
 from tessera._compat.xarray.internals.layers import backend_of
 from tessera._util.file_version import restored, version_of

@@ -11,6 +11,7 @@ import weakref
 from collections.abc import Callable, Iterator
 from typing import Any
 
+import tessera.array  # noqa: F401 - before its modules
 from tessera._distributed.client.futures import Computed, OnWorkers, find_futures
 from tessera._graph import explicit
 from tessera._graph.collections import arrays_of, has_grid, lazy_variables

@@ -11,6 +11,7 @@ import os
 from collections.abc import Callable, Sequence
 from typing import Any
 
+import tessera.array  # noqa: F401 - before its modules
 from tessera import _core
 from tessera._distributed.calls import pickled
 from tessera._distributed.client.questions import Ask, Questions

@@ -27,6 +27,7 @@ from tessera._runtime import read_logs
 from tessera._serialize import pickling, registry
 from tessera._serialize.identity import serial_of, unique_key
 from tessera._serialize.secrets import for_cluster
+from tessera._serialize.unpickler import Unpickler
 from tessera._util import policy
 from tessera._util.thresholds import threshold
 from tessera.array._base.encoded import stored
@@ -193,9 +194,9 @@ class Packer:
         return head + main, tuple(self._parts[digest] for digest in digests)
 
 
-class _Unpickler(pickle.Unpickler):
+class _Unpickler(Unpickler):
     def __init__(self, data: Any, parts: Sequence[Any]) -> None:
-        super().__init__(io.BytesIO(data))
+        super().__init__(data)
         self._parts = parts
 
     def persistent_load(self, reference: Any) -> Any:

@@ -9,6 +9,7 @@ from typing import Any
 
 from xarray.core.options import OPTIONS
 
+import tessera.array  # noqa: F401 - before its modules
 from tessera._compat.releases import internal
 from tessera._graph.layout.parts import build_parts, follows_dask, in_parts, with_chunks
 from tessera._runtime.chunk_sizes import total

@@ -11,6 +11,7 @@ import itertools
 from collections.abc import Mapping
 from typing import Any
 
+import tessera.array  # noqa: F401 - before its modules
 from tessera._graph.collections import lazy_variables
 from tessera._graph.layout.parts import in_parts
 from tessera._runtime.chunk_sizes import largest, total

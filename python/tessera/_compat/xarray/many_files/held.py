@@ -15,6 +15,7 @@ from typing import Any
 
 import xarray
 
+import tessera.array  # noqa: F401 - before its modules
 from tessera._compat.xarray.many_files import locks
 from tessera._graph.expressions import lent
 from tessera.array._ops.io.files import HDF5_SIGNATURE

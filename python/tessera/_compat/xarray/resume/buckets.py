@@ -7,6 +7,7 @@ import contextlib
 from collections.abc import Mapping
 from typing import Any
 
+import tessera.array  # noqa: F401 - before its modules
 from tessera.array._base.records import Facts, Objects
 from tessera.array._ops.io.files import is_url, library
 

@@ -11,6 +11,7 @@ from collections.abc import Collection, Iterable, Mapping, Sequence
 from functools import cached_property
 from typing import Any
 
+import tessera.array  # noqa: F401 - before its modules
 from tessera._serialize.identity import digest
 from tessera.array._base.records import FINISHED, UNFINISHED, Facts, Objects, Record
 

@@ -16,6 +16,7 @@ from typing import Any
 import xarray
 from xarray.core.groupby import GroupBy
 
+import tessera.array  # noqa: F401 - before its modules
 from tessera.array._translate.declined import require
 
 LABELLED = (xarray.DataArray, xarray.Dataset)

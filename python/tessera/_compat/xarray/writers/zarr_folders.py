@@ -15,6 +15,7 @@ from collections.abc import Mapping
 from importlib import import_module
 from typing import Any
 
+import tessera.array  # noqa: F401 - before its modules
 from tessera import _core
 from tessera._util.locations import store_locations
 from tessera.array._base.records import DOCUMENTS, UNFINISHED, InStore, Objects, objects_in
