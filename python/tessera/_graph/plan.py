@@ -124,6 +124,7 @@ def _attached(
         for handle in handles:
             if handle.running.get(place) is kernels[handle.token]:  # unless another thread runs it
                 handle.running.pop(place, None)
+                handle.workers = None
             handle.gate = None if gate else handle.gate
         for handle in sharing:
             handle.calls.shared = None

@@ -79,7 +79,7 @@ class FunctionHandle(Handle):
         # The kernel as running computes have wrapped it, by their inner sessions or else by None.
         self.running: dict[_core.Session | None, Kernel] = {}
         self.gate: Gate | None = None  # of the compute that is running
-        self.workers: int | None = None  # the limit of the last compute on its tasks at once
+        self.workers: int | None = None  # the limit of the running compute on its tasks at once
         self.context: contextvars.Context | None = None  # of its caller
         live_handles[self.token] = self
         if len(self.calls) > 1 or self.source is not None:

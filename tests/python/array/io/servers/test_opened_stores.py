@@ -10,18 +10,19 @@ import os
 import shutil
 
 import aiohttp
-import dask
 import dask.array
 import fsspec
 import numcodecs
 import numpy as np
 import obstore.store
 import pytest
+import tessera
 import tessera.array as da
 import xarray as xr
 import zarr
 from numpy.testing import assert_array_equal as same
 from object_server import Server
+from tessera._runtime.machine import processors
 from tessera._util import mode
 from tessera.array._ops.io.readers import zarr_arrays
 from tessera.distributed import Client
@@ -209,7 +210,6 @@ def test_a_proxy_is_used_only_if_the_library_uses_it(server, mirror, monkeypatch
     assert (agents(server), agents(mirror)) == (set(), {"tessera"})
 
 
-@pytest.mark.any_dask
 def test_the_limits_of_the_program_reach_the_engine(server, mirror, monkeypatch):
     usual, servers = zarr_arrays._dataset_of, []
 
@@ -224,8 +224,11 @@ def test_the_limits_of_the_program_reach_the_engine(server, mirror, monkeypatch)
     monkeypatch.setattr(zarr_arrays, "_dataset_of", noting)
     assert limits(x := by_library("s3://b/a")) == (0, 0)
     assert limits(x, num_workers=3) == (30, 0)
-    with zarr.config.set({"async.concurrency": 2}), dask.config.set(scheduler="synchronous"):
-        assert limits(x) == (2, 0)
+    with zarr.config.set({"async.concurrency": 2}):
+        assert limits(x, num_workers=37) == (74, 0)
+        assert limits(x) == (2 * processors(), 0)
+        with tessera.config.set(scheduler="synchronous"):
+            assert limits(x) == (2, 0)
     config = {"max_pool_connections": 4, "read_timeout": 70}
     assert limits(by_library("s3://b/a", config_kwargs=config)) == (4, 70_000)
     server.keys, timeout = None, aiohttp.ClientTimeout(total=900)
