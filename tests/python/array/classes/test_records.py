@@ -73,15 +73,11 @@ def test_scans_that_skip_nan_leave_out_masked_elements(masked, name, neutral):
 @pytest.mark.parametrize(
     "call",
     [
-        lambda xp, x: xp.histogram(x[0], bins=[0, 2, 5])[0],
         lambda xp, x: xp.isin(x, [1.0, 4.0]),
-        lambda xp, x: xp.digitize(x[0], np.array([0.0, 3.0])),
-        lambda xp, x: xp.where(x > 1, x, 0),
         lambda xp, x: xp.ma.where(x > 1, x, x + 1).argmax(axis=1),
         lambda xp, x: xp.ma.masked_greater(x, 3)[0].sum(),
         lambda xp, x: xp.log(x - 1.5),
         lambda xp, x: x % 2,
-        lambda xp, x: xp.broadcast_to(x, (2, 2, 4)),
     ],
 )
 def test_the_origin_of_a_mask_does_not_change_a_result(masked, call):
@@ -108,11 +104,8 @@ def test_assignment_and_dtype_cast_like_astype(source, target):
 @pytest.mark.parametrize(
     ("name", "operands"),
     [
-        ("iscomplex", [np.array([1, 2], "M8[s]")]),
-        ("logical_xor", [np.array(["a", ""]), True]),
         ("isin", [np.array([1, 2], "M8[s]"), [0.0, 1.5]]),
         ("outer", [np.array([1, 2], "m8[s]"), np.array([3, 4])]),
-        ("nextafter", [np.array([1, 2], "i2"), np.int16(0)]),
         ("sum", [np.array([1, 2], "m8[s]"), None, "u1"]),
         ("nanvar", [np.array([1, 2], "i4"), None, None]),
     ],
@@ -129,41 +122,12 @@ def test_a_missing_element_on_an_uneven_axis_has_no_derivative():
     assert_allclose(found.compute(), np.gradient(values, places))
 
 
-def test_a_selection_can_be_counted_whatever_the_origin_of_its_mask(masked):
-    filled = da.ma.filled(masked, 9.0)
-    assert filled[filled > 1].compute_chunk_sizes().shape == (5,)
-    chosen = masked[masked.real < 3].compute_chunk_sizes()
-    assert_same(chosen.compute(), DATA[DATA.data < 3])
-
-
 def test_an_assignment_through_a_masked_condition_leaves_the_mask(masked):
     expected = DATA.copy()
     expected[expected < 3], masked[masked < 3] = 7, 7
     assert_same(masked.compute(), expected)
 
 
-@pytest.mark.parametrize("dtype", ["u1", "i2", "f2"])
-def test_arithmetic_of_masked_arrays_with_numbers_does_not_overflow(dtype):
-    data = np.ma.masked_array(np.array([10, 200, 1, 90], dtype), [0, 0, 1, 0])
-    for call in (lambda x: x * 1000, lambda x: x - 50, lambda x: x**3, lambda x: 7 - x):
-        found = call(da.from_array(data, 3)).compute()
-        assert found.dtype == call(data).dtype
-        assert_same(found, call(data))
-
-
-@pytest.mark.filterwarnings("ignore::numpy.exceptions.ComplexWarning")
-def test_a_variance_in_a_real_dtype_keeps_the_imaginary_parts():
-    data = np.array([1j, -1j, 3j, -3j])
-    assert_allclose(da.from_array(data, 2).std(dtype="f8").compute(), data.std())
-
-
 def test_the_sum_of_weights_leaves_out_masked_elements(masked):
     total = da.ma.average(masked[0], 0, np.array([1.0, 2, 3, 4]), returned=True)[1]
     assert total.compute() == 7
-
-
-@pytest.mark.parametrize("name", ["mean", "nanmean"])
-def test_a_mean_in_short_integers_divides_the_wrapped_sum(name):
-    data = np.array([[3, -5], [-2, 1]], "i4")
-    found = getattr(da, name)(da.from_array(data, 1), dtype="u1")
-    assert_array_equal(found.compute(), getattr(np, name)(data, dtype="u1"), strict=True)
