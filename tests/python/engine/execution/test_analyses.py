@@ -248,13 +248,13 @@ def test_a_trend_is_made_in_the_chunks_of_the_series(tmp_path, dtype):
 
 
 def test_several_correlations_read_again_instead_of_holding_their_anomalies(tmp_path):
+    maps = daily_maps(tmp_path / "x.zarr", compressors=None).chunk(time=10)
+    anomalies = maps.groupby("time.month") - maps.groupby("time.month").mean()
+    index = anomalies[:, :10, :50].mean(("y", "x"))
+    index = index / index.std()
+    lagged = [xr.corr(anomalies, index.shift(time=lag), "time").data for lag in (0, 30, 90)]
     session = _core.Session("embedded", 2, 20 << 30)
     with contextlib.closing(session), sessions.using(session):
-        maps = daily_maps(tmp_path / "x.zarr", compressors=None).chunk(time=10)
-        anomalies = maps.groupby("time.month") - maps.groupby("time.month").mean()
-        index = anomalies[:, :10, :50].mean(("y", "x"))
-        index = index / index.std()
-        lagged = [xr.corr(anomalies, index.shift(time=lag), "time").data for lag in (0, 30, 90)]
         assert predicted_bytes(da.stack(lagged)) < maps.nbytes
 
 
