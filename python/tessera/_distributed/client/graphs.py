@@ -294,9 +294,12 @@ class ClientQueue(Queue):
         runs = {name: send(name=pickled.name_at(name, 0)) for name in self._open_workers()}
         end = time.monotonic() + seconds
         for name, run in runs.items():
-            while run.wait(min(max(0.0, end - time.monotonic()), 1.0)) == "pending":
-                if time.monotonic() >= end or name not in self._open_workers():
-                    break
+            while run.status() == "pending" and (left := end - time.monotonic()) > 0:
+                try:
+                    run.wait(min(left, 1.0))
+                except TimeoutError:
+                    if name not in self._open_workers():
+                        break
         return [run.value() if run.status() == "finished" else None for run in runs.values()]
 
     def result_logs(self, name: str) -> list[tuple[Groups, bool]]:

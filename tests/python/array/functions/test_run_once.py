@@ -22,7 +22,9 @@ import xarray as xr
 from calling import LOCAL
 from chunk_functions import masked_below, odd
 from places import Source
+from tessera._graph.cluster import queue_of
 from tessera._graph.reuse import result_log
+from tessera._graph.scheduling import scheduling_of
 from tessera._util import mode
 from tessera.array._functions import execution, sliced
 from tessera.array._translate import expansion
@@ -309,6 +311,17 @@ def test_undeclared_types_reach_later_functions(place, log):
     )
     dense = x.map_blocks(lambda block: block.toarray(), meta=np.empty((0, 0)))
     assert (dense.sum().compute(), log.count()) == (8, 2)
+
+
+def test_workers_may_be_slow_to_hand_over_their_results(workers):
+    def slow(seconds):
+        time.sleep(seconds)
+        return "results"
+
+    with Client(workers, allow_pickle=True, timeout=LOCAL["timeout"]):
+        queue = queue_of(scheduling_of({}))
+        assert queue.on_each_worker(LOCAL["timeout"], slow, 1.2) == ["results", "results"]
+        assert queue.on_each_worker(0, slow, 0.5) == [None, None]
 
 
 MASKED = np.ma.array([1.0, 2, 3, 4], mask=[1, 0, 0, 1], fill_value=-9)
