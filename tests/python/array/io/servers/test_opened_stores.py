@@ -390,6 +390,7 @@ def test_a_file_of_fsspec_stays_with_its_file(tmp_path):
 
 if mode.is_dask:
 
+    @pytest.mark.any_dask
     def test_dasks_functions_follow_the_libraries(server, mirror, monkeypatch, tmp_path):
         x = dask.array.from_zarr("s3://b", "a")
         monkeypatch.setenv("AWS_ENDPOINT_URL", mirror.url)  # fsspec reuses its file system
