@@ -95,7 +95,7 @@ def test_a_pickle_waits_for_any_package_that_another_thread_imports(tmp_path):
 
 
 @pytest.mark.parametrize("protocol", [0, 2, 5])
-def test_large_pickles_are_read_in_place(protocol):
+def test_a_large_pickle_loads_unless_it_is_cut_off(protocol):
     value = [bytes(range(256)) * 1000, "line\n" * 20000, list(range(30000)), pathlib.PurePath("a")]
     data = pickling.header() + pickle.dumps(value, protocol)
     assert pickling.loads(memoryview(data)) == value
