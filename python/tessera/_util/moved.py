@@ -12,6 +12,8 @@ from importlib.machinery import ModuleSpec
 from types import ModuleType
 from typing import Any
 
+from tessera._util.imports import import_packages_of
+
 PREFIX = "tessera."
 
 
@@ -35,19 +37,23 @@ def exception_class(module: str, qualified_name: str) -> type[Exception] | None:
     return kind if isinstance(kind, type) and issubclass(kind, Exception) else None
 
 
+def _imported(module: str, name: str) -> Any:
+    import_packages_of(module)
+    return getattr(importlib.import_module(module), name)
+
+
 def attribute(module: str, name: str) -> Any:
     """The `__getattr__` of a module that still exists, but has lost names that pickles may hold."""
     if name.startswith("__") or (found := current_name(module, name)) == (module, name):
         raise AttributeError(f"module {module!r} has no attribute {name!r}")
-    return getattr(importlib.import_module(found[0]), found[1])
+    return _imported(*found)
 
 
 class _MovedModule(ModuleType):
     def __getattr__(self, name: str) -> Any:
         if name in ("__cached__", "__file__", "__path__"):
             raise AttributeError(name)
-        module, name = current_name(self.__name__, name)
-        return getattr(importlib.import_module(module), name)
+        return _imported(*current_name(self.__name__, name))
 
 
 class Finder:

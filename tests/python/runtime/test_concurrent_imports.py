@@ -76,8 +76,9 @@ def unpickling(data):
         "import tessera.distributed",
         "hooks.MaskedArray",
         unpickling(b"ctessera.array._ops.creation.basic\nones\n."),
+        unpickling(b"ctessera._kernels\nKeeper\n."),
     ],
-    ids=["client", "hook", "pickle"],
+    ids=["client", "hook", "pickle", "pickle of an earlier release"],
 )
 def test_a_thread_waits_for_the_arrays_that_another_one_imports(statement):
     run(
