@@ -1,8 +1,8 @@
 # SPDX-License-Identifier: Apache-2.0
 """The programs of numerical_programs.py that a JAX user writes differently.
 
-JAX cannot assign to slices, and conjugate gradients are faster with `fori_loop`. The other programs
-are traced as they are, because unrolling their short loops lets JAX fuse the steps.
+JAX cannot assign to slices, and the waves and conjugate gradients are faster with `fori_loop`. The
+other programs are traced as they are, because unrolling their short loops lets JAX fuse the steps.
 """
 
 import jax.numpy as jnp
@@ -17,6 +17,15 @@ def heat_in_place(grid: Array, steps: int) -> Array:
         return a.at[1:-1, 1:-1].set(mean)
 
     return lax.fori_loop(0, steps, step, grid)
+
+
+def wave_periodic(grid: Array) -> Array:
+    def step(_: int, state: State) -> State:
+        old, now = state
+        neighbours = sum(jnp.roll(now, shift, axis) for axis in (0, 1) for shift in (1, -1))
+        return now, 2 * now - old + 0.1 * (neighbours - 4 * now)
+
+    return lax.fori_loop(0, 15, step, (grid, grid))[1]
 
 
 def conjugate_gradient(u: Array) -> Array:

@@ -13,6 +13,7 @@ from numpy import ndarray
 from peer import JOB
 
 kernel = njit(parallel="parallel" in JOB, fastmath=True, error_model="numpy")
+exact_kernel = njit(parallel="parallel" in JOB, error_model="numpy")
 serial_kernel = njit(fastmath=True, error_model="numpy")
 PARTS = 64  # of a parallel loop in which each part has its own partial result
 TILE = 256  # elements that take their steps together, so that the inner loop is vectorized

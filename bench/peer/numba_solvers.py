@@ -8,7 +8,7 @@ import math
 
 import numpy as np
 from numba import prange
-from numba_programs import PARTS, add_scaled, dot, kernel, part_of, serial_kernel
+from numba_programs import PARTS, add_scaled, dot, exact_kernel, kernel, part_of, serial_kernel
 from numpy import ndarray
 
 
@@ -142,8 +142,9 @@ def sigma_clipping(u: ndarray, steps_max: int) -> ndarray:
     return keep_between(values, low, high)
 
 
-@kernel
+@exact_kernel
 def fill_last_magnitudes(image: ndarray, steps: int, out: ndarray) -> None:
+    """The iteration amplifies rounding errors, and `fastmath` does not make it faster."""
     for i in prange(len(image)):
         for j in range(len(image)):
             cx, cy = 3 * image[i, j] - 2, 2 * image[j, i] - 1
