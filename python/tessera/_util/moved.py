@@ -12,8 +12,6 @@ from importlib.machinery import ModuleSpec
 from types import ModuleType
 from typing import Any
 
-from tessera._util.imports import import_packages_of
-
 PREFIX = "tessera."
 
 
@@ -38,6 +36,8 @@ def exception_class(module: str, qualified_name: str) -> type[Exception] | None:
 
 
 def _imported(module: str, name: str) -> Any:
+    from tessera._util.imports import import_packages_of  # keeps `import tessera` small
+
     import_packages_of(module)
     return getattr(importlib.import_module(module), name)
 
