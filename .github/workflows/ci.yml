@@ -1,6 +1,6 @@
 # SPDX-License-Identifier: Apache-2.0
 #
-# The tests and the linters, on both supported releases of Debian.
+# The tests and the linters, on both supported releases of Debian, and a short run under sanitizers.
 
 name: ci
 
@@ -33,3 +33,18 @@ jobs:
         with:
           init-shell: none
       - run: .ci/run
+
+  sanitize:
+    runs-on: ubuntu-latest
+    timeout-minutes: 30
+    container:
+      image: debian:12
+      options: --init --shm-size 4g
+    steps:
+      - run: apt-get update -q && apt-get install -y -q bzip2 ca-certificates git
+      - uses: actions/checkout@v4
+      - run: git config --global --add safe.directory "$PWD"
+      - uses: mamba-org/setup-micromamba@v2
+        with:
+          init-shell: none
+      - run: sh scripts/check.sh sanitize
