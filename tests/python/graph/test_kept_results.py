@@ -276,7 +276,7 @@ def test_calls_on_chunks_survive_the_loss_of_a_worker(job, kept, tmp_path, lengt
         return x.ravel()[:length].tolist()
 
     killed = tmp_path / "killed"
-    with Client(n_workers=2, threads_per_worker=1, **LOCAL) as client:
+    with Client(n_workers=2, threads_per_worker=1, allow_pickle=True, **LOCAL) as client:
         d = job.wide()
         calls = [tessera.delayed(start_of)(x) for x in d.to_delayed().ravel()]
         found = tessera.compute(d.max(), calls)
