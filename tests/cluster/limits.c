@@ -36,9 +36,9 @@ enum {
     TIMES = 10, // bytes of an array in those of all workers
     // What is written to disk and read again takes minutes where others use it too.
     SECONDS_MAX = 1200,
-    // What an embedded session takes beside chunks: stacks and workspaces of threads, records, code
-    // that was not used before.
-    OVERHEAD_KB = 8 * 1024,
+    // What an embedded session takes beside chunks and code: stacks and workspaces of threads, and
+    // records.
+    OVERHEAD_KB = 6 * 1024,
     // Addresses that a worker takes beside chunks: stacks, heaps, libraries.
     ADDRESSES_KB = 256 * 1024,
     // What a process begins with more if it has a sanitizer.
@@ -265,11 +265,13 @@ run_embedded(const struct test_sums *sums)
     options.spill_directory = test_place(".");
     tess_session *session = tess_session_open_with("embedded", &options);
     test_check(tess_session_status(session) == TESS_OK, "%s", tess_session_error(session));
-    const long before_kb = test_memory_kb(self, "VmRSS");
+    const long before_kb = test_memory_kb(self, "VmRSS") - test_memory_kb(self, "RssFile");
     run(session, sums, &crew);
+    // How many pages of code are resident depends on the processor and on the kernel's read-ahead.
+    const long code_kb = test_memory_kb(self, "RssFile");
     test_check(tess_session_report(session).peak_bytes_measured <= options.memory_limit_bytes,
                "embedded: the ledger is beyond the limit");
-    expect_in_limit(self, before_kb, OVERHEAD_KB, "embedded");
+    expect_in_limit(self, before_kb + code_kb, OVERHEAD_KB, "embedded");
     tess_session_close(session);
 }
 
