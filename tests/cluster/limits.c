@@ -38,7 +38,7 @@ enum {
     SECONDS_MAX = 1200,
     // What an embedded session takes beside chunks and code: stacks and workspaces of threads, and
     // records.
-    OVERHEAD_KB = 6 * 1024,
+    OVERHEAD_KB = 5 * 1024,
     // Addresses that a worker takes beside chunks: stacks, heaps, libraries.
     ADDRESSES_KB = 256 * 1024,
     // What a process begins with more if it has a sanitizer.
