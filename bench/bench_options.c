@@ -28,7 +28,7 @@ static const char help[] =
     "       tessera-bench report FILE [--csv FILE] [--html FILE] [--table FILE] [--all]\n"
     "                                 [--baseline FILE]\n"
     "Measure Tessera beside the limits of the machine and beside its peers.\n"
-    "The suite `short` measures a cluster in about two minutes. It is the default with\n"
+    "The suite `short` measures a cluster in a few minutes. It is the default with\n"
     "--scheduler, --workers or --directory.\n"
     "\n"
     "  --peers          run NumPy, Dask, Frisky, MPI, Celery and others in turn with it, as far "

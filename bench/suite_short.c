@@ -463,5 +463,5 @@ static const struct bench benches[] = {
     {0},
 };
 
-const struct bench_suite bench_suite_short = {
-    "short", "a cluster of your choice, in about two minutes", benches};
+const struct bench_suite bench_suite_short = {"short", "a cluster of your choice, in a few minutes",
+                                              benches};
