@@ -16,6 +16,9 @@ options="--repeat 5"
 if [ "${1:-}" = --quick ]; then
     options="--quick --repeat 1"
     shift
+elif [ -n "${OPENBLAS_CORETYPE:-}" ]; then
+    echo "bench-headlines.sh: unset OPENBLAS_CORETYPE, which can slow the peers but not Tessera's kernels" >&2
+    exit 2
 fi
 build=${1:+$(realpath -- "$1")}
 if [ $# -gt 1 ] || { [ -n "$build" ] && [ ! -x "$build/bin/tessera-bench" ]; }; then
