@@ -8,9 +8,9 @@
 #include "tessera/export.h"
 
 #define TESS_VERSION_MAJOR 0
-#define TESS_VERSION_MINOR 6
+#define TESS_VERSION_MINOR 7
 #define TESS_VERSION_PATCH 0
-#define TESS_VERSION_TEXT "0.6.0"
+#define TESS_VERSION_TEXT "0.7.0"
 
 TESS_BEGIN
 
