@@ -3,7 +3,7 @@
 # Tessera: a library, two daemons and a benchmark program. One static library a layer; the shared
 # library, the daemons and the tests are put together from them.
 
-cmake_minimum_required(VERSION 3.25...4.4)
+cmake_minimum_required(VERSION 4.4)
 
 # The version is written once, in the public header.
 file(STRINGS include/tessera/version.h version_line REGEX "define TESS_VERSION_TEXT")
@@ -86,7 +86,6 @@ tess_layer(queue scheduler/queue DEPENDS base wire)
 tess_layer(relay scheduler/relay DEPENDS base wire)
 tess_layer(daemon engine/daemon DEPENDS base net LIBRARIES PkgConfig::zmq tess_czmq)
 tess_layer(ranks engine/ranks DEPENDS base wire net LIBRARIES Threads::Threads)
-include(cmake/TessPage.cmake)
 tess_program(tessera-scheduler scheduler/daemon
              DEPENDS base program scheduler_core queue relay wire record net daemon)
 tess_program(tessera-worker worker/daemon

@@ -212,10 +212,9 @@ accept_all(void)
 }
 
 static void *
-serve(void *argument)
+serve(void *)
 {
     const struct timespec pause = {.tv_nsec = 250000};
-    (void)argument;
     for (;;) {
         wait_for_bytes();
         nanosleep(&pause, NULL);

@@ -6,7 +6,6 @@
 #define BENCH_CHECK_H
 
 #include <jansson.h>
-#include <stdbool.h>
 
 // Checks the clocks and the speeds of `workers`, which are rows of the status, and whether they can
 // use `room`. That is a new directory, or NULL. Each finding is printed to standard error, and is

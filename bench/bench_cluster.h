@@ -7,7 +7,6 @@
 #ifndef BENCH_CLUSTER_H
 #define BENCH_CLUSTER_H
 
-#include <stdbool.h>
 #include <stdint.h>
 
 #include "bench/bench_costs.h"

@@ -9,8 +9,6 @@
 #ifndef BENCH_FIELD_H
 #define BENCH_FIELD_H
 
-#include <stdbool.h>
-
 #include "tessera.h"
 
 struct bench_field {

@@ -6,7 +6,6 @@
 #define BENCH_MACHINE_H
 
 #include <jansson.h>
-#include <stdbool.h>
 
 // {"processor", "processors", "memory_bytes", "caches", "kernel", "system"}, all but two of them
 // texts.

@@ -7,7 +7,6 @@
 #define BENCH_MONITOR_H
 
 #include <jansson.h>
-#include <stdbool.h>
 
 #include "scheduler/wire/message.h"
 

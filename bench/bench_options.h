@@ -6,7 +6,6 @@
 #define BENCH_OPTIONS_H
 
 #include <jansson.h>
-#include <stdbool.h>
 #include <stdio.h>
 
 #include "bench/bench_run.h"

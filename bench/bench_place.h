@@ -6,8 +6,6 @@
 #ifndef BENCH_PLACE_H
 #define BENCH_PLACE_H
 
-#include <stdbool.h>
-
 #include "bench/bench.h"
 
 // The number of workers in most local clusters.

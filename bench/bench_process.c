@@ -62,7 +62,7 @@ bench_process_python(void)
     return access("/usr/bin/python3", X_OK) == 0 ? "/usr/bin/python3" : "python3";
 }
 
-static _Noreturn void
+[[noreturn]] static void
 become(char *const *arguments, int in, int out, bool quiet)
 {
     setpgid(0, 0);

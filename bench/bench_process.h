@@ -6,7 +6,6 @@
 #ifndef BENCH_PROCESS_H
 #define BENCH_PROCESS_H
 
-#include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
 

@@ -7,7 +7,6 @@
 #define BENCH_REPORT_H
 
 #include <jansson.h>
-#include <stdbool.h>
 #include <stdio.h>
 
 // Reads a document and checks that all that reports look at is there; NULL if it is none, with the

@@ -3,7 +3,6 @@
 // One page that stands alone: no scripts, no other files, charts as inline SVG (bench_chart.c).
 // Verdicts first, then a card for each bench, then where and how it was measured.
 
-#include <stdbool.h>
 #include <stdint.h>
 #include <string.h>
 

@@ -6,7 +6,6 @@
 #define BENCH_ROOM_H
 
 #include <limits.h>
-#include <stdbool.h>
 
 // Creates a new directory in `parent`, and sets `path` to its absolute path. If `parent` is NULL,
 // TMPDIR or /var/tmp is used. Returns false after bench_fail(). tsi_tree_remove() removes it.

@@ -8,7 +8,6 @@
 #define BENCH_RUN_H
 
 #include <jansson.h>
-#include <stdbool.h>
 
 #include "bench/bench.h"
 #include "bench/bench_place.h"

@@ -7,7 +7,6 @@
 #ifndef BENCH_SWARM_H
 #define BENCH_SWARM_H
 
-#include <stdbool.h>
 #include <stdint.h>
 
 #include "engine/program/program.h"

@@ -5,7 +5,6 @@
 #include "bench/bench_text.h"
 
 #include <math.h>
-#include <stdbool.h>
 #include <stdio.h>
 
 // Decimals that leave three digits, or all there are of larger numbers.

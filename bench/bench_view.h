@@ -6,7 +6,6 @@
 #define BENCH_VIEW_H
 
 #include <jansson.h>
-#include <stdbool.h>
 
 // One contestant: the own side of a bench, or a rival.
 struct bench_view {

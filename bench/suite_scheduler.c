@@ -119,9 +119,8 @@ open_nothing(const struct bench_setup *setup)
 }
 
 static void
-close_nothing(void *state)
+close_nothing(void *)
 {
-    (void)state;
 }
 
 // Opens a session in this process and computes the first thing.

@@ -35,14 +35,9 @@ message(STATUS "Kernels: ${names}")
 
 set(TESS_ISA_FLAGS_baseline "")
 set(TESS_ISA_FLAGS_avx2 -mavx2 -mfma)
-if(CMAKE_C_COMPILER_ID STREQUAL "GNU" AND CMAKE_C_COMPILER_VERSION VERSION_GREATER_EQUAL 12)
+if(CMAKE_C_COMPILER_ID STREQUAL "GNU")
     # Without it gcc copies the 32 bytes of a register in two halves, by way of the stack.
     list(APPEND TESS_ISA_FLAGS_avx2 -mmove-max=256)
-    if(CMAKE_C_COMPILER_VERSION VERSION_LESS 16)
-        list(APPEND TESS_ISA_FLAGS_avx2 -mstore-max=256)
-    endif()
-endif()
-if(CMAKE_C_COMPILER_ID STREQUAL "GNU")
     # Files that are scheduled before registers are chosen are so with a look at how many there are.
     list(APPEND TESS_ISA_FLAGS_avx2 -fsched-pressure)
 endif()
@@ -60,11 +55,9 @@ function(tess_isa_objects layer sources libraries result)
         target_compile_options(${target} PRIVATE $<$<CONFIG:Release>:-O3>
                                                  -fno-math-errno -fno-trapping-math
                                                  ${TESS_ISA_FLAGS_${isa}})
-        if(CMAKE_C_COMPILER_ID STREQUAL "GNU" AND CMAKE_C_COMPILER_VERSION VERSION_GREATER_EQUAL 15)
+        if(CMAKE_C_COMPILER_ID STREQUAL "GNU")
             # These report prefetches beyond an array, and unused lanes of unrolled loops.
             target_compile_options(${target} PRIVATE -Wno-array-bounds -Wno-maybe-uninitialized)
-        endif()
-        if(CMAKE_C_COMPILER_ID STREQUAL "GNU")
             # Without optimization, gcc's intrinsics are macros that cause this warning.
             target_compile_options(${target} PRIVATE $<$<CONFIG:Debug>:-Wno-sign-conversion>)
         endif()

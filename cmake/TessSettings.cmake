@@ -3,16 +3,21 @@
 # How every file of the project is compiled. Nothing here depends on the machine that builds: the
 # only files compiled for a particular instruction set are those of tess_layer() named isa_*.c.
 
-# The sources are compiled as C23 and C++23 by the compilers that support these standards well. They
-# are also valid C17 and C++17, because the compilers of Debian 12 must build them.
-if((CMAKE_C_COMPILER_ID STREQUAL "GNU" AND CMAKE_C_COMPILER_VERSION VERSION_GREATER_EQUAL 15) OR
-   (CMAKE_C_COMPILER_ID STREQUAL "Clang" AND CMAKE_C_COMPILER_VERSION VERSION_GREATER_EQUAL 20))
-    set(CMAKE_C_STANDARD 23)
-    set(CMAKE_CXX_STANDARD 23)
-else()
-    set(CMAKE_C_STANDARD 17)
-    set(CMAKE_CXX_STANDARD 17)
-endif()
+# Stops with a message unless the compiler of a language is GCC 16, Clang 22 or later.
+function(tess_require_compiler language)
+    set(needed_of_GNU 16)
+    set(needed_of_Clang 22)
+    set(family ${CMAKE_${language}_COMPILER_ID})
+    set(version ${CMAKE_${language}_COMPILER_VERSION})
+    if(NOT version VERSION_GREATER_EQUAL "${needed_of_${family}}" OR NOT DEFINED needed_of_${family})
+        message(FATAL_ERROR "Tessera needs GCC 16 or Clang 22, but ${CMAKE_${language}_COMPILER} is "
+                            "${family} ${version}. See docs/start/install.md.")
+    endif()
+endfunction()
+
+tess_require_compiler(C)
+set(CMAKE_C_STANDARD 23)
+set(CMAKE_CXX_STANDARD 23)
 set(CMAKE_CXX_SCAN_FOR_MODULES OFF)
 set(CMAKE_C_STANDARD_REQUIRED ON)
 set(CMAKE_C_EXTENSIONS OFF)
@@ -21,11 +26,14 @@ set(CMAKE_POSITION_INDEPENDENT_CODE ON)
 set(CMAKE_EXPORT_COMPILE_COMMANDS ON)
 
 # Builds with tests go through ccache where it is installed. Its "depend mode" saves a run of the
-# preprocessor for each file that is not in the cache.
+# preprocessor for each file that is not in the cache. It makes paths relative to the build directory,
+# so that all checkouts share the cache.
 find_program(TESSERA_CCACHE ccache)
+file(RELATIVE_PATH source_from_build ${PROJECT_BINARY_DIR} ${PROJECT_SOURCE_DIR})
 foreach(language IN ITEMS C CXX)
     if(TESSERA_TESTS AND TESSERA_CCACHE AND NOT DEFINED CMAKE_${language}_COMPILER_LAUNCHER)
-        set(CMAKE_${language}_COMPILER_LAUNCHER env CCACHE_DEPEND=1 ${TESSERA_CCACHE})
+        set(CMAKE_${language}_COMPILER_LAUNCHER env CCACHE_DEPEND=1 CCACHE_NOHASHDIR=1
+            CCACHE_BASEDIR=${PROJECT_SOURCE_DIR} ${TESSERA_CCACHE})
     endif()
 endforeach()
 
@@ -36,18 +44,17 @@ endforeach()
 # are the same wherever it was built.
 add_library(tess_settings INTERFACE)
 target_compile_options(tess_settings INTERFACE
-    -ffp-contract=off -fmacro-prefix-map=${PROJECT_SOURCE_DIR}/=
+    -ffp-contract=off
+    -fmacro-prefix-map=${PROJECT_SOURCE_DIR}/= -fmacro-prefix-map=${source_from_build}=
     $<$<CONFIG:Release>:-fstack-protector$<$<NOT:$<BOOL:$<TARGET_PROPERTY:TESS_WHOLE>>>:-strong>>)
 target_compile_definitions(tess_settings INTERFACE
     _GNU_SOURCE $<$<CONFIG:Release>:_FORTIFY_SOURCE=2>)
 target_include_directories(tess_settings INTERFACE ${PROJECT_SOURCE_DIR}
                                                    ${PROJECT_SOURCE_DIR}/include)
 
-# Since version 15, gcc clears only the initialized member of a union, but nodes are copied and sent
-# as bytes.
-if(CMAKE_C_COMPILER_ID STREQUAL "GNU" AND CMAKE_C_COMPILER_VERSION VERSION_GREATER_EQUAL 15)
-    target_compile_options(tess_settings INTERFACE -fzero-init-padding-bits=unions)
-endif()
+# gcc clears only the initialized member of a union, but nodes are copied and sent as bytes.
+target_compile_options(tess_settings INTERFACE
+    $<$<C_COMPILER_ID:GNU>:-fzero-init-padding-bits=unions>)
 
 # Messages are cut to their room by snprintf() on purpose, so gcc's warning of that is off.
 # Integer constants are enumerators, so clang's warning of their use with floats is off too.

@@ -15,6 +15,7 @@ endif()
 message(STATUS "Generated code: yes")
 
 enable_language(CXX)
+tess_require_compiler(CXX)
 # The C compiler links everything. The C++ compiler may be of another family, so it does not get the
 # options for sanitizers.
 set(CMAKE_CXX_LINKER_PREFERENCE_PROPAGATES OFF)

@@ -3,25 +3,20 @@
 # tessera._core, the extension of the Python package. It is linked with libtessera.so, which lies
 # beside it both in the build tree and in the installed package.
 
-# The tests load one extension into several releases of Python. It runs on none that is older than its
-# headers, so they take those of the oldest supported release if the system has them.
-if(TESSERA_TESTS AND NOT DEFINED Python3_EXECUTABLE AND EXISTS /usr/bin/python3.11
-   AND EXISTS /usr/include/python3.11/Python.h)
-    set(Python3_EXECUTABLE /usr/bin/python3.11)
-endif()
-find_package(Python3 3.11 REQUIRED COMPONENTS Interpreter)
+find_package(Python3 3.14 REQUIRED COMPONENTS Interpreter)
 
-# A free-threaded interpreter has no stable ABI, and older releases of CMake miss its headers.
+# A free-threaded interpreter has no stable ABI, and CMake finds its headers only on request.
 execute_process(
     COMMAND ${Python3_EXECUTABLE} -c "from sysconfig import get_config_vars as get
 print(*get('Py_GIL_DISABLED', 'EXT_SUFFIX', 'INCLUDEPY'), sep=';', end='')"
     OUTPUT_VARIABLE interpreter COMMAND_ERROR_IS_FATAL ANY)
-list(POP_FRONT interpreter is_free_threaded)
-if(is_free_threaded STREQUAL "1")
-    list(POP_FRONT interpreter extension_suffix Python3_INCLUDE_DIRS)
-    set(extension_api "")
-else()
-    find_package(Python3 3.11 REQUIRED COMPONENTS Interpreter Development.Module)
+list(POP_FRONT interpreter is_free_threaded extension_suffix Python3_INCLUDE_DIRS)
+if(NOT EXISTS ${Python3_INCLUDE_DIRS}/Python.h)
+    message(FATAL_ERROR "Tessera needs the headers of ${Python3_EXECUTABLE}, which are not installed")
+endif()
+set(extension_api "")
+if(NOT is_free_threaded STREQUAL "1")
+    # In later versions of the stable ABI, every change of a reference count is a call.
     set(extension_suffix .abi3.so)
     set(extension_api Py_LIMITED_API=0x030B0000)
 endif()

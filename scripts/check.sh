@@ -5,9 +5,9 @@
 #
 #   scripts/check.sh [--long] [--resume] [GATE...]          (all gates, when none is named)
 #
-#   format   clang-format 19 would change nothing
+#   format   clang-format 22 would change nothing
 #   tidy     the project's own rules, scripts/tidy.py
-#   lint     clang-tidy 19 has no complaint; it looks again only at what has changed
+#   lint     clang-tidy 22 has no complaint; it looks again only at what has changed
 #   skim     only when named: as lint, but only for what has changed since the commit in .ci/linted,
 #            and the static analyzer follows fewer paths
 #   python   ruff and mypy have no complaint (scripts/python-lint.sh)
@@ -61,7 +61,7 @@ gate_format()
     # normal_mean.c stands in the README and in the header as it is.
     find bench engine examples include python scheduler tests worker -name '*.[ch]' \
         ! -name normal_mean.c -print0 |
-        xargs -0 -r clang-format-19 --dry-run -Werror
+        xargs -0 -r clang-format-22 --dry-run -Werror
 }
 
 gate_tidy()

@@ -9,4 +9,4 @@ cd "$(dirname "$0")/.."
 # normal_mean.c stands in the README and in the header as it is.
 find bench engine examples include python scheduler tests worker -name '*.[ch]' \
     ! -name normal_mean.c -print0 |
-    xargs -0 -r clang-format-19 -i
+    xargs -0 -r clang-format-22 -i

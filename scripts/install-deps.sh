@@ -37,7 +37,7 @@ packages_of()
         ;;
     check)
         packages_of test
-        echo clang libclang-rt-dev clang-tidy-19 clang-format-19 valgrind chromium doxygen
+        echo clang libclang-rt-dev clang-tidy-22 clang-format-22 valgrind chromium doxygen
         ;;
     aarch64)
         packages_of test

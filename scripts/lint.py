@@ -1,7 +1,7 @@
 #!/usr/bin/env python3
 # SPDX-License-Identifier: Apache-2.0
 #
-# Runs clang-tidy 19 over every file that a build compiles, or over those whose path begins with one
+# Runs clang-tidy 22 over every file that a build compiles, or over those whose path begins with one
 # of the prefixes:
 #
 #   python3 scripts/lint.py [--jobs N] [--slowest N] [--nodes N] [--since COMMIT] BUILD-DIRECTORY [PREFIX]...
@@ -34,7 +34,7 @@ import sys
 import tempfile
 import time
 
-CLANG_TIDY = "clang-tidy-19"
+CLANG_TIDY = "clang-tidy-22"
 OF_A_COMPILATION = {"-c": 0, "-o": 1, "-MD": 0, "-MMD": 0, "-MF": 1, "-MT": 1, "-MQ": 1}
 
 

@@ -17,7 +17,6 @@
 #undef _FORTIFY_SOURCE
 
 #include <dlfcn.h>
-#include <stdbool.h>
 #include <stdint.h>
 #include <stdio.h>
 #include <time.h>
@@ -29,8 +28,8 @@
 // The C library's own version of a replaced function.
 #define MODEL_REAL(name)                                                                           \
     (__extension__({                                                                               \
-        static __typeof__(&(name)) found;                                                          \
-        found != NULL ? found : (found = (__typeof__(&(name)))dlsym(RTLD_NEXT, #name));            \
+        static typeof(&(name)) found;                                                              \
+        found != NULL ? found : (found = (typeof(&(name)))dlsym(RTLD_NEXT, #name));                \
     }))
 
 // Starts a measurement.
@@ -42,7 +41,7 @@ MODEL_API void model_end(const char *path);
 // The number in the environment variable `name`, or 0.
 int64_t model_setting(const char *name);
 
-_Noreturn void model_fail(const char *reason);
+[[noreturn]] void model_fail(const char *reason);
 
 // The real CPU time of the calling thread. It has a file of its own, so that a test can replace it.
 int64_t model_cpu_ns(void);

@@ -81,9 +81,8 @@ usleep(useconds_t us)
 }
 
 MODEL_API int
-nanosleep(const struct timespec *time, struct timespec *left)
+nanosleep(const struct timespec *time, struct timespec *)
 {
-    (void)left;
     return sleep_for(ns_of(time));
 }
 

@@ -24,9 +24,8 @@ count_cores(void)
 }
 
 MODEL_API int
-sched_getaffinity(pid_t pid, size_t bytes, cpu_set_t *set)
+sched_getaffinity(pid_t, size_t bytes, cpu_set_t *set)
 {
-    (void)pid;
     const size_t count = count_cores();
     if (count > 8 * bytes) {
         errno = EINVAL;

@@ -159,10 +159,9 @@ pthread_cond_timedwait(pthread_cond_t *condition, pthread_mutex_t *mutex,
 }
 
 MODEL_API int
-pthread_cond_clockwait(pthread_cond_t *condition, pthread_mutex_t *mutex, clockid_t clock,
+pthread_cond_clockwait(pthread_cond_t *condition, pthread_mutex_t *mutex, clockid_t,
                        const struct timespec *until)
 {
-    (void)clock;
     return await_condition(condition, mutex, until, __builtin_return_address(0));
 }
 
@@ -215,9 +214,8 @@ sem_timedwait(sem_t *semaphore, const struct timespec *until)
 }
 
 MODEL_API int
-sem_clockwait(sem_t *semaphore, clockid_t clock, const struct timespec *until)
+sem_clockwait(sem_t *semaphore, clockid_t, const struct timespec *until)
 {
-    (void)clock;
     return await_semaphore(semaphore, until);
 }
 

@@ -58,9 +58,8 @@ poll(struct pollfd *files, nfds_t count, int timeout_ms)
 MODEL_API int __poll_chk(struct pollfd *files, nfds_t count, int timeout_ms, size_t bytes);
 
 int
-__poll_chk(struct pollfd *files, nfds_t count, int timeout_ms, size_t bytes)
+__poll_chk(struct pollfd *files, nfds_t count, int timeout_ms, size_t)
 {
-    (void)bytes;
     return poll(files, count, timeout_ms);
 }
 

@@ -37,7 +37,7 @@ struct thread {
 
 static struct thread threads[THREADS_MAX];
 static struct thread *threads_end = threads + 1;
-static _Thread_local struct thread *self __attribute__((tls_model("initial-exec")));
+static thread_local struct thread *self __attribute__((tls_model("initial-exec")));
 static pthread_key_t exit_key;
 static uint64_t tickets;
 

@@ -18,7 +18,7 @@
 #define CLIENT 1
 #define EXIT_USAGE 2
 
-static _Noreturn void
+[[noreturn]] static void
 stop(const char *why)
 {
     fprintf(stderr, "instructions: %s\n", why);

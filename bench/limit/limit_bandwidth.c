@@ -3,7 +3,6 @@
 // What reading, copying, adding and converting arrays in memory takes at least. Jobs whose names
 // end with "square" take the side of a square array.
 
-#include <stdbool.h>
 #include <stdlib.h>
 
 #include "bench/limit/limit.h"

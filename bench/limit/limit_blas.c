@@ -9,7 +9,6 @@
 
 #include <cblas.h>
 #include <lapack.h>
-#include <stdbool.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>

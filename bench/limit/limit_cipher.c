@@ -5,7 +5,6 @@
 // through.
 
 #include <openssl/evp.h>
-#include <stdbool.h>
 
 #include "bench/limit/limit.h"
 

@@ -9,7 +9,6 @@
 #include <inttypes.h>
 #include <libdeflate.h>
 #include <stdatomic.h>
-#include <stdbool.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -73,15 +72,13 @@ run_blosc(const struct work *work, int64_t map, char *in, char *out)
 }
 
 static void
-run_part(void *state, int thread, int threads)
+run_part(void *state, int, int)
 {
     struct work *work = state;
     char *in = aligned_alloc(LIMIT_ALIGNMENT, 2 * ROOM_BYTES);
     ZSTD_DCtx *zstd = ZSTD_createDCtx();
     struct libdeflate_decompressor *flate = libdeflate_alloc_decompressor();
     bool is_good = in != NULL && zstd != NULL && flate != NULL;
-    (void)thread;
-    (void)threads;
     for (int64_t map; is_good && (map = atomic_fetch_add(&work->next, 1)) < work->size;) {
         const int file = open_map(work, map);
         size_t bytes = (size_t)read(file, in, ROOM_BYTES);

@@ -55,10 +55,9 @@ move(const struct work *work, int end, int message)
 }
 
 static void
-talk(void *state, int end, int ends)
+talk(void *state, int end, int)
 {
     struct work *work = state;
-    (void)ends;
     for (int i = 0; i < messages[work->job] && !work->failed[end]; i++) {
         work->failed[end] = !move(work, end, i);
     }

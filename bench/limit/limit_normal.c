@@ -28,8 +28,8 @@ struct work {
 static void
 sum_strip(const struct work *work, int64_t column, int64_t columns)
 {
-    _Alignas(LIMIT_ALIGNMENT) double even[STRIP / 2] = {0};
-    _Alignas(LIMIT_ALIGNMENT) double odd[STRIP / 2] = {0};
+    alignas(LIMIT_ALIGNMENT) double even[STRIP / 2] = {0};
+    alignas(LIMIT_ALIGNMENT) double odd[STRIP / 2] = {0};
     const int64_t n = work->size;
     for (int64_t row = 0; row < n; row++) {
         work->kernels->add_normals((uint64_t)(row * n + column), (columns + 1) / 2, even, odd);

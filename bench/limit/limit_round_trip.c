@@ -41,7 +41,7 @@ open_socket(const char *address, int listens)
     return socket;
 }
 
-static _Noreturn void
+[[noreturn]] static void
 echo(const char *address)
 {
     char message[MESSAGE_BYTES];
@@ -53,7 +53,7 @@ echo(const char *address)
     }
 }
 
-static _Noreturn void
+[[noreturn]] static void
 forward(const struct work *work)
 {
     char message[MESSAGE_BYTES];

@@ -6,7 +6,6 @@
 #include <fcntl.h>
 #include <limits.h>
 #include <stdatomic.h>
-#include <stdbool.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <unistd.h>
@@ -25,7 +24,7 @@ struct work {
 };
 
 static void
-run_part(void *state, int thread, int threads)
+run_part(void *state, int, int threads)
 {
     struct work *work = state;
     const int64_t bytes = work->side * work->side * 8 * CHUNKS * 4 / 5 / threads;
@@ -35,7 +34,6 @@ run_part(void *state, int thread, int threads)
     const int fd = mkostemp(path, O_CLOEXEC);
     double *piece = limit_numbers(PIECE_BYTES / 8);
     bool ok = fd >= 0 && unlink(path) == 0;
-    (void)thread;
     for (int64_t at = 0; at < bytes && ok; at += PIECE_BYTES) {
         ok = pwrite(fd, piece, PIECE_BYTES, at) == PIECE_BYTES;
     }

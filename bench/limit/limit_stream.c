@@ -35,7 +35,7 @@ start_of(const struct work *work, int sender)
 }
 
 // Sends its part each time that it gets a byte, until the other end is closed.
-static _Noreturn void
+[[noreturn]] static void
 send_parts(int socket, size_t bytes)
 {
     char word;
@@ -74,12 +74,11 @@ start_sender(struct work *work, int sender)
 }
 
 static void
-receive_part(void *state, int sender, int senders)
+receive_part(void *state, int sender, int)
 {
     struct work *work = state;
     size_t at = start_of(work, sender);
     const size_t end = start_of(work, sender + 1);
-    (void)senders;
     work->failed[sender] = send(work->sockets[sender], "", 1, MSG_NOSIGNAL) != 1;
     while (at < end && !work->failed[sender]) {
         const ssize_t count = recv(work->sockets[sender], work->to + at, end - at, 0);

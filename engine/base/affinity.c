@@ -7,7 +7,7 @@
 
 #include "engine/base/openmp.h"
 
-static _Thread_local const cpu_set_t *chosen;
+static thread_local const cpu_set_t *chosen;
 
 void
 tsi_affinity_choose(const cpu_set_t *set)

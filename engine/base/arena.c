@@ -6,7 +6,6 @@
 
 #include "engine/base/arena.h"
 
-#include <stdalign.h>
 #include <stdarg.h>
 #include <stdint.h>
 #include <stdio.h>

@@ -12,7 +12,6 @@
 
 #include <pthread.h>
 #include <stdatomic.h>
-#include <stdbool.h>
 
 #include "engine/base/memory.h"
 #include "engine/base/pages.h"
@@ -52,7 +51,7 @@ static pthread_mutex_t mutex = PTHREAD_MUTEX_INITIALIZER;
 static struct tsi_slab *open_slabs[SIZES];
 static atomic_uint_fast64_t slab_bytes;
 
-static _Thread_local struct store *thread_store;
+static thread_local struct store *thread_store;
 static pthread_once_t key_once = PTHREAD_ONCE_INIT;
 static pthread_key_t key;
 static bool has_key;

@@ -5,8 +5,6 @@
 #ifndef TSI_BASE_BOOT_H
 #define TSI_BASE_BOOT_H
 
-#include <stdbool.h>
-
 #define TSI_BOOT_ID_MAX 40
 
 // Reads the identity as a line of text without its end. Returns false if the system hides it.

@@ -143,9 +143,8 @@ tsi_buf_new(size_t bytes)
 
 // The owner of memory that nobody has to be told about.
 static void
-ignore_free(void *owner)
+ignore_free(void *)
 {
-    (void)owner;
 }
 
 struct tsi_buf *

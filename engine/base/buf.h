@@ -7,7 +7,6 @@
 #define TSI_BASE_BUF_H
 
 #include <stdatomic.h>
-#include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
 

@@ -12,7 +12,7 @@
 enum { COUNT_BITS = 12, STEP_NS = 1000 };
 
 static _Atomic(uint64_t) word;
-static _Thread_local bool is_thread_busy;
+static thread_local bool is_thread_busy;
 
 static uint64_t
 shifted_now(void)

@@ -5,7 +5,6 @@
 #ifndef TSI_BASE_BUSY_H
 #define TSI_BASE_BUSY_H
 
-#include <stdbool.h>
 #include <stdint.h>
 
 // Sets whether the calling thread is busy, and returns whether it was. Threads begin idle.

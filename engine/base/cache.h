@@ -9,8 +9,6 @@
 #ifndef TSI_BASE_CACHE_H
 #define TSI_BASE_CACHE_H
 
-#include <stdbool.h>
-
 #include "engine/base/checksum.h"
 #include "engine/base/fork.h"
 

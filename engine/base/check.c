@@ -7,7 +7,7 @@
 #include <stdio.h>
 #include <stdlib.h>
 
-_Noreturn void
+[[noreturn]] void
 tsi_check_failed(const char *expression, const char *file, int line)
 {
     fprintf(stderr, "tessera: broken invariant at %s:%d: %s\n", file, line, expression);

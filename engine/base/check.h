@@ -6,7 +6,7 @@
 #define TSI_BASE_CHECK_H
 
 // Prints the broken invariant with its place and aborts. Always on, outside kernels.
-_Noreturn void tsi_check_failed(const char *expression, const char *file, int line);
+[[noreturn]] void tsi_check_failed(const char *expression, const char *file, int line);
 
 #define TSI_CHECK(expression)                                                                      \
     ((expression) ? (void)0 : tsi_check_failed(#expression, __FILE__, __LINE__))

@@ -10,7 +10,6 @@
 #include <limits.h>
 #include <pthread.h>
 #include <stdatomic.h>
-#include <stdbool.h>
 #include <time.h>
 
 // The most that the clock advances between two readings. It is no less than the interval of

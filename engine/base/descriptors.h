@@ -5,7 +5,6 @@
 #ifndef TSI_BASE_DESCRIPTORS_H
 #define TSI_BASE_DESCRIPTORS_H
 
-#include <stdbool.h>
 #include <stddef.h>
 
 // Raises the soft limit to the hard limit. Only our own programs do that, because a program that

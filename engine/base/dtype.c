@@ -10,7 +10,7 @@
 #include "engine/base/half.h"
 
 // Bytes of elements go to files, to peers and into scalars as they are in memory.
-_Static_assert(__BYTE_ORDER__ == __ORDER_LITTLE_ENDIAN__, "written for little-endian machines");
+static_assert(__BYTE_ORDER__ == __ORDER_LITTLE_ENDIAN__, "written for little-endian machines");
 
 struct dtype_row {
     const char *name;

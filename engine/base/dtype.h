@@ -5,7 +5,6 @@
 #ifndef TSI_BASE_DTYPE_H
 #define TSI_BASE_DTYPE_H
 
-#include <stdbool.h>
 #include <stdint.h>
 
 #include "tessera/dtype.h"

@@ -6,8 +6,6 @@
 #ifndef TSI_BASE_ERROR_H
 #define TSI_BASE_ERROR_H
 
-#include <stdbool.h>
-
 #include "engine/base/limits.h"
 #include "tessera/status.h"
 

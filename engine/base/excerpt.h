@@ -8,7 +8,6 @@
 #ifndef TSI_BASE_EXCERPT_H
 #define TSI_BASE_EXCERPT_H
 
-#include <stdbool.h>
 #include <stdint.h>
 
 #include "engine/base/saturate.h"

@@ -6,7 +6,6 @@
 #ifndef TSI_BASE_EXTENTS_H
 #define TSI_BASE_EXTENTS_H
 
-#include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
 

@@ -8,7 +8,6 @@
 #define TSI_BASE_FILE_LIMIT_H
 
 #include <signal.h>
-#include <stdbool.h>
 
 struct tsi_file_limit {
     sigset_t before; // the signals that the thread blocked

@@ -6,8 +6,6 @@
 #ifndef TSI_BASE_FILE_NAME_H
 #define TSI_BASE_FILE_NAME_H
 
-#include <stdbool.h>
-
 #include "engine/base/limits.h"
 
 // Whether a file may take the name `path`, as seen from the open `directory` (AT_FDCWD: the working

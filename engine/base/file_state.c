@@ -20,6 +20,7 @@
 
 #include <limits.h>
 #include <pthread.h>
+#include <stdckdint.h>
 #include <stdio.h>
 #include <string.h>
 
@@ -157,7 +158,7 @@ seen_here_ns(const struct tsi_file_state *then, int64_t lead_ns)
 {
     int64_t sum = 0;
     return (then->seen_ns & SHARED_BIT) != 0 ||
-                   __builtin_add_overflow(then->seen_ns & ~RENUMBERING_BIT, lead_ns, &sum)
+                   ckd_add(&sum, then->seen_ns & ~RENUMBERING_BIT, lead_ns)
                ? INT64_MIN
                : sum;
 }

@@ -7,7 +7,6 @@
 #ifndef TSI_BASE_FILE_STATE_H
 #define TSI_BASE_FILE_STATE_H
 
-#include <stdbool.h>
 #include <stdint.h>
 #include <sys/stat.h>
 

@@ -70,7 +70,7 @@ tsi_file_version_now_ns(void)
 static int64_t
 bound_server_clock(struct tsi_file_version version)
 {
-    static _Thread_local struct {
+    static thread_local struct {
         uint64_t device;
         int64_t changed_ns;
         uint64_t seen;

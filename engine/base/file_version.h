@@ -10,7 +10,6 @@
 #ifndef TSI_BASE_FILE_VERSION_H
 #define TSI_BASE_FILE_VERSION_H
 
-#include <stdbool.h>
 #include <stdint.h>
 #include <sys/stat.h>
 

@@ -20,7 +20,7 @@ struct tsi_gate_ticket {
     bool is_admitted;
 };
 
-static _Thread_local struct {
+static thread_local struct {
     struct tsi_gate *gate;
     const atomic_bool *cancelled;
     bool is_extra;

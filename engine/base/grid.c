@@ -9,6 +9,7 @@
 
 #include "engine/base/grid.h"
 
+#include <stdckdint.h>
 #include <stddef.h>
 #include <string.h>
 
@@ -285,7 +286,7 @@ product(const struct tsi_grid *grid, int64_t (*of)(const struct tsi_axis *axis))
         if (factor == 0) {
             return 0;
         }
-        fits = fits && factor > 0 && !__builtin_mul_overflow(count, factor, &count);
+        fits = fits && factor > 0 && !ckd_mul(&count, count, factor);
     }
     return fits ? count : -1;
 }

@@ -10,7 +10,6 @@
 #ifndef TSI_BASE_GRID_H
 #define TSI_BASE_GRID_H
 
-#include <stdbool.h>
 #include <stdint.h>
 
 #include "engine/base/arena.h"

@@ -3,7 +3,6 @@
 #include "engine/base/helper.h"
 
 #include <pthread.h>
-#include <stdbool.h>
 #include <stddef.h>
 
 #include "engine/base/memory.h"

@@ -9,7 +9,6 @@
 #ifndef TSI_BASE_KEPT_H
 #define TSI_BASE_KEPT_H
 
-#include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
 

@@ -5,8 +5,6 @@
 #ifndef TSI_BASE_LOADER_H
 #define TSI_BASE_LOADER_H
 
-#include <stdbool.h>
-
 // `files` holds alternative file names, each followed by a zero, and ends with an empty name. Both
 // functions return the first that loads, or NULL with the reason in dlerror().
 

@@ -11,8 +11,6 @@
 #ifndef TSI_BASE_LOG_H
 #define TSI_BASE_LOG_H
 
-#include <stdbool.h>
-
 enum tsi_log_level { TSI_LOG_ERROR, TSI_LOG_WARNING, TSI_LOG_INFO, TSI_LOG_DEBUG };
 
 void tsi_log_setup(enum tsi_log_level level, bool json);

@@ -44,8 +44,8 @@ affinity_processors(void)
 static struct tsi_cgroup_limits
 group_limits(void)
 {
-    static _Thread_local struct tsi_cgroup_limits limits;
-    static _Thread_local uint64_t until_ns;
+    static thread_local struct tsi_cgroup_limits limits;
+    static thread_local uint64_t until_ns;
     const uint64_t now = tsi_clock_ns();
     if (now >= until_ns) {
         limits = tsi_cgroup_limits("");

@@ -7,7 +7,6 @@
 #ifndef TSI_BASE_MAPPED_H
 #define TSI_BASE_MAPPED_H
 
-#include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
 

@@ -9,6 +9,7 @@
 
 #include <errno.h>
 #include <stdatomic.h>
+#include <stdckdint.h>
 #include <stdlib.h>
 #include <string.h>
 #include <sys/mman.h>
@@ -59,7 +60,7 @@ void *
 tsi_calloc(size_t count, size_t bytes)
 {
     size_t total = 0;
-    if (__builtin_mul_overflow(count, bytes, &total) || !tsi_memory_may_take()) {
+    if (ckd_mul(&total, count, bytes) || !tsi_memory_may_take()) {
         return NULL;
     }
     return calloc(at_least_one(count), at_least_one(bytes));
@@ -69,7 +70,7 @@ void *
 tsi_realloc(void *old, size_t count, size_t bytes)
 {
     size_t total = 0;
-    if (__builtin_mul_overflow(count, bytes, &total) || !tsi_memory_may_take()) {
+    if (ckd_mul(&total, count, bytes) || !tsi_memory_may_take()) {
         return NULL;
     }
     return realloc(old, at_least_one(total));
@@ -182,11 +183,11 @@ tsi_free_pages(void *pages, size_t bytes)
 bool
 tsi_mul_i64(int64_t a, int64_t b, int64_t *result)
 {
-    return a >= 0 && b >= 0 && !__builtin_mul_overflow(a, b, result);
+    return a >= 0 && b >= 0 && !ckd_mul(result, a, b);
 }
 
 bool
 tsi_add_i64(int64_t a, int64_t b, int64_t *result)
 {
-    return !__builtin_add_overflow(a, b, result);
+    return !ckd_add(result, a, b);
 }

@@ -8,7 +8,6 @@
 #ifndef TSI_BASE_MEMORY_H
 #define TSI_BASE_MEMORY_H
 
-#include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
 

@@ -115,8 +115,8 @@ tsi_numa_bind(const char *root, int node)
 int
 tsi_numa_current(void)
 {
-    static _Thread_local int processor = -1;
-    static _Thread_local int node;
+    static thread_local int processor = -1;
+    static thread_local int node;
     if (sched_getcpu() != processor) {
         (void)syscall(SYS_getcpu, &processor, &node, NULL);
     }

@@ -9,8 +9,6 @@
 #ifndef TSI_BASE_NUMA_H
 #define TSI_BASE_NUMA_H
 
-#include <stdbool.h>
-
 // The number of a node is less than this, as in Linux.
 #define TSI_NUMA_NODES_MAX 1024
 

@@ -5,8 +5,6 @@
 #ifndef TSI_BASE_OP_H
 #define TSI_BASE_OP_H
 
-#include <stdbool.h>
-
 #include "tessera/dtype.h"
 
 enum tsi_op {

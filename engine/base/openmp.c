@@ -7,7 +7,6 @@
 
 #include <dlfcn.h>
 #include <sched.h>
-#include <stdbool.h>
 #include <stdlib.h>
 #include <string.h>
 

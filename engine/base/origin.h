@@ -12,7 +12,6 @@
 #define TSI_BASE_ORIGIN_H
 
 #include <stdatomic.h>
-#include <stdbool.h>
 #include <stdint.h>
 
 #include "engine/base/arena.h"

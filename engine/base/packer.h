@@ -10,7 +10,6 @@
 #ifndef TSI_BASE_PACKER_H
 #define TSI_BASE_PACKER_H
 
-#include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
 

@@ -136,9 +136,8 @@ is_harmless_mapping(const char *line, const struct tsi_page_watch *watch)
 }
 
 static bool
-reports_no_pins(const char *line, const struct tsi_page_watch *watch)
+reports_no_pins(const char *line, const struct tsi_page_watch *)
 {
-    (void)watch;
     return !begins_with(line, "VmPin:") || strtoul(line + strlen("VmPin:"), NULL, 10) == 0;
 }
 

@@ -10,7 +10,6 @@
 #ifndef TSI_BASE_PAGE_WATCH_H
 #define TSI_BASE_PAGE_WATCH_H
 
-#include <stdbool.h>
 #include <stddef.h>
 
 struct tsi_page_watch;

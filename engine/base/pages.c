@@ -78,7 +78,7 @@ static int watch_fd = -1;
 static int waiting;
 static uint64_t vain_ns;          // when somebody last went beyond what is expected
 static uint64_t no_room_since_ns; // that somebody asked for; 0: there was room
-static _Thread_local bool may_wait;
+static thread_local bool may_wait;
 
 // What cannot be given up.
 static uint64_t

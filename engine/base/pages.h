@@ -12,7 +12,6 @@
 #define TSI_BASE_PAGES_H
 
 #include <stdatomic.h>
-#include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
 

@@ -6,7 +6,6 @@
 #ifndef TSI_BASE_PATTERN_H
 #define TSI_BASE_PATTERN_H
 
-#include <stdbool.h>
 #include <stdint.h>
 
 enum { TSI_PATTERN_BOXES_MAX = 8, TSI_PATTERN_AXES = 3 };

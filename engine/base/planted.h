@@ -8,8 +8,6 @@
 #ifndef TSI_PLANTED_H
 #define TSI_PLANTED_H
 
-#include <stdbool.h>
-
 #define TSI_PLANTED_LIST(X)                                                                        \
     X(forgotten_free, "a chunk without claims is freed in the books, and no worker is told")       \
     X(double_free, "workers are told twice to free a chunk")                                       \

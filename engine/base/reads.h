@@ -11,7 +11,6 @@
 #ifndef TSI_BASE_READS_H
 #define TSI_BASE_READS_H
 
-#include <stdbool.h>
 #include <stdint.h>
 #include <string.h>
 

@@ -8,15 +8,14 @@
 #define TSI_BASE_RING_H
 
 #include <stdatomic.h>
-#include <stdbool.h>
 #include <stdint.h>
 
 enum { TSI_RING_CAPACITY = 1024 };
 
 // All zero is the empty ring. The two ends are on cache lines of their own.
 struct tsi_ring {
-    _Alignas(64) atomic_uint_least32_t taken;
-    _Alignas(64) atomic_uint_least32_t put;
+    alignas(64) atomic_uint_least32_t taken;
+    alignas(64) atomic_uint_least32_t put;
     atomic_uint_least32_t numbers[TSI_RING_CAPACITY];
 };
 

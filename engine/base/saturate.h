@@ -6,20 +6,21 @@
 #ifndef TSI_BASE_SATURATE_H
 #define TSI_BASE_SATURATE_H
 
+#include <stdckdint.h>
 #include <stdint.h>
 
 static inline uint64_t
 tsi_saturate_add(uint64_t a, uint64_t b)
 {
     uint64_t sum;
-    return __builtin_add_overflow(a, b, &sum) ? UINT64_MAX : sum;
+    return ckd_add(&sum, a, b) ? UINT64_MAX : sum;
 }
 
 static inline uint64_t
 tsi_saturate_multiply(uint64_t a, uint64_t b)
 {
     uint64_t product;
-    return __builtin_mul_overflow(a, b, &product) ? UINT64_MAX : product;
+    return ckd_mul(&product, a, b) ? UINT64_MAX : product;
 }
 
 // A negative number, which nothing that is counted has, is too many.
@@ -27,7 +28,7 @@ static inline int64_t
 tsi_saturate_multiply_i64(int64_t a, int64_t b)
 {
     int64_t product;
-    return a < 0 || b < 0 || __builtin_mul_overflow(a, b, &product) ? INT64_MAX : product;
+    return a < 0 || b < 0 || ckd_mul(&product, a, b) ? INT64_MAX : product;
 }
 
 #endif

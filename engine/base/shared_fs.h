@@ -17,7 +17,6 @@
 #ifndef TSI_BASE_SHARED_FS_H
 #define TSI_BASE_SHARED_FS_H
 
-#include <stdbool.h>
 #include <stdint.h>
 #include <sys/stat.h>
 

@@ -18,8 +18,8 @@ struct frame {
     struct tsi_site_claim *claim; // to release when the call ends, or NULL
 };
 
-static _Thread_local struct frame frames[DEPTH_MAX];
-static _Thread_local size_t depth; // more than DEPTH_MAX where places were not kept
+static thread_local struct frame frames[DEPTH_MAX];
+static thread_local size_t depth; // more than DEPTH_MAX where places were not kept
 
 const char *
 tsi_site_now(void)

@@ -6,8 +6,6 @@
 #ifndef TSI_BASE_SITE_H
 #define TSI_BASE_SITE_H
 
-#include <stdbool.h>
-
 // The place of the innermost call as "file:line", NULL outside all. It is the caller's text, which
 // lives as long as the program.
 const char *tsi_site_now(void);

@@ -5,7 +5,6 @@
 #ifndef TSI_BASE_STATUS_H
 #define TSI_BASE_STATUS_H
 
-#include <stdbool.h>
 #include <stdint.h>
 
 #include "tessera/status.h"

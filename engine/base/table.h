@@ -7,7 +7,6 @@
 #ifndef TSI_BASE_TABLE_H
 #define TSI_BASE_TABLE_H
 
-#include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
 

@@ -21,7 +21,7 @@
 enum { WAKES_MAX = 4 };
 
 struct member {
-    _Alignas(64) sem_t wake;
+    alignas(64) sem_t wake;
     struct tsi_team *team;
     struct member *below; // in the stack
 };
@@ -61,14 +61,14 @@ struct tsi_team {
     struct member members[];
 };
 
-static _Thread_local struct member *self;
-static _Thread_local uint64_t own_rank;
+static thread_local struct member *self;
+static thread_local uint64_t own_rank;
 
 struct tsi_team *
 tsi_team_new(int size, tsi_team_demand *demand, void *context)
 {
     struct tsi_team *team = tsi_alloc_aligned(
-        _Alignof(struct tsi_team), sizeof *team + (size_t)size * sizeof team->members[0]);
+        alignof(struct tsi_team), sizeof *team + (size_t)size * sizeof team->members[0]);
     if (team == NULL) {
         return NULL;
     }

@@ -6,7 +6,6 @@
 #ifndef TSI_BASE_TEAM_H
 #define TSI_BASE_TEAM_H
 
-#include <stdbool.h>
 #include <stdint.h>
 
 #include "engine/base/error.h"

@@ -6,6 +6,7 @@
 #include "engine/base/tensor.h"
 
 #include <inttypes.h>
+#include <stdckdint.h>
 
 #include "engine/base/check.h"
 #include "engine/base/memory.h"
@@ -157,7 +158,7 @@ read_memory(const struct elements *elements, struct tsi_tensor_view *view, struc
     for (int axis = 0; axis < view->shape.ndim && fits; axis++) {
         // The stride of an axis with one element is arbitrary.
         const int64_t used = view->shape.size[axis] > 1 ? step[axis] : c_order[axis];
-        fits = !__builtin_mul_overflow(used, bytes, &view->stride[axis]);
+        fits = !ckd_mul(&view->stride[axis], used, bytes);
     }
     if (!fits) {
         return tsi_error_set(error, TESS_EOVERFLOW,

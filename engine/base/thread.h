@@ -6,7 +6,6 @@
 #define TSI_BASE_THREAD_H
 
 #include <pthread.h>
-#include <stdbool.h>
 #include <stdint.h>
 
 // As pthread_create(), but affinity.h decides on which processors the thread runs.

@@ -5,6 +5,7 @@
 
 #include "engine/base/vec.h"
 
+#include <stdckdint.h>
 #include <stdint.h>
 #include <string.h>
 
@@ -14,7 +15,7 @@ bool
 tsi_vec_grow_raw(void **items, size_t *capacity, size_t item_bytes, size_t count, size_t extra)
 {
     size_t needed = 0;
-    if (__builtin_add_overflow(count, extra, &needed) || needed > SIZE_MAX / 2) {
+    if (ckd_add(&needed, count, extra) || needed > SIZE_MAX / 2) {
         return false;
     }
     if (needed <= *capacity) {

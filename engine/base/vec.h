@@ -9,7 +9,6 @@
 #ifndef TSI_BASE_VEC_H
 #define TSI_BASE_VEC_H
 
-#include <stdbool.h>
 #include <stddef.h>
 
 #include "engine/base/memory.h"

@@ -5,7 +5,6 @@
 #ifndef TSI_BASE_VOLUME_H
 #define TSI_BASE_VOLUME_H
 
-#include <stdbool.h>
 #include <stdint.h>
 
 // The sizes are UINT64_MAX if they are unknown.

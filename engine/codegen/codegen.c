@@ -28,7 +28,7 @@ enum {
 
 static atomic_int mode;  // 0 until it is first needed
 static atomic_int users; // the number of threads that hold routines, and the flag FULL
-static _Thread_local bool is_user;
+static thread_local bool is_user;
 static struct tsi_routine *_Atomic routines[SLOTS];
 static atomic_int routine_count;
 static atomic_size_t routine_bytes;
@@ -104,7 +104,7 @@ tsi_codegen_release(void)
 static size_t
 hash_formula(const struct tsi_formula *formula)
 {
-    _Static_assert(sizeof *formula->terms == sizeof(uint64_t), "a term is hashed as one word");
+    static_assert(sizeof *formula->terms == sizeof(uint64_t), "a term is hashed as one word");
     uint64_t hash = 0;
     for (int i = 0; i < formula->count; i++) {
         uint64_t word;

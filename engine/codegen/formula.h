@@ -7,7 +7,6 @@
 #ifndef TSI_CODEGEN_FORMULA_H
 #define TSI_CODEGEN_FORMULA_H
 
-#include <stdbool.h>
 #include <stdint.h>
 
 #include "engine/base/dtype.h"

@@ -13,8 +13,8 @@
 
 enum { PAGE_BYTES = 4096, CODE_BYTES_MAX = 128 << 10 };
 
-_Static_assert(sizeof(struct tsi_routine) <= PAGE_BYTES, "the data of a routine fit in one page");
-_Static_assert(TSI_X86_ARGUMENTS_MAX == TSI_FORMULA_TERMS_MAX + 1, "a fold has two arguments");
+static_assert(sizeof(struct tsi_routine) <= PAGE_BYTES, "the data of a routine fit in one page");
+static_assert(TSI_X86_ARGUMENTS_MAX == TSI_FORMULA_TERMS_MAX + 1, "a fold has two arguments");
 
 static void
 emit(struct tsi_x86 *x86, int code, int argument)

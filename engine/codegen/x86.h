@@ -5,8 +5,6 @@
 #ifndef TSI_CODEGEN_X86_H
 #define TSI_CODEGEN_X86_H
 
-#include <stdalign.h>
-#include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
 

@@ -7,7 +7,6 @@
 #define TSI_DAEMON_COMMAND_LINE_H
 
 #include <getopt.h>
-#include <stdbool.h>
 #include <stddef.h>
 
 #include "engine/base/log.h"

@@ -26,20 +26,17 @@ struct tsi_reactor {
 };
 
 static int
-hear(zloop_t *loop, zmq_pollitem_t *item, void *context)
+hear(zloop_t *, zmq_pollitem_t *item, void *context)
 {
     const struct tsi_reactor *reactor = context;
-    (void)loop;
     return reactor->calls.turn(reactor->context, item) ? 0 : -1;
 }
 
 static int
-hear_signals(zloop_t *loop, zmq_pollitem_t *item, void *context)
+hear_signals(zloop_t *, zmq_pollitem_t *, void *context)
 {
     const struct tsi_reactor *reactor = context;
     int number;
-    (void)loop;
-    (void)item;
     while ((number = tsi_signals_next()) != 0) {
         reactor->calls.signal(reactor->context, number);
     }
@@ -71,10 +68,9 @@ tsi_reactor_free(struct tsi_reactor *reactor)
 }
 
 static int
-ring(zloop_t *loop, int timer, void *context)
+ring(zloop_t *, int timer, void *context)
 {
     struct tsi_reactor *reactor = context;
-    (void)loop;
     if (timer == reactor->timer) {
         reactor->timer = 0;
     }

@@ -6,7 +6,6 @@
 #ifndef TSI_DAEMON_REACTOR_H
 #define TSI_DAEMON_REACTOR_H
 
-#include <stdbool.h>
 #include <stdint.h>
 
 #include <zmq.h>

@@ -7,7 +7,6 @@
 
 #include "engine/exec/box.h"
 
-#include <stdbool.h>
 #include <stdlib.h>
 #include <string.h>
 
@@ -144,12 +143,11 @@ struct shared_copy {
 };
 
 static tess_status
-copy_step(void *context, int64_t index, struct tsi_error *error)
+copy_step(void *context, int64_t index, struct tsi_error *)
 {
     const struct shared_copy *const copy = context;
     struct copy_axis axes[TESS_NDIM_MAX];
     struct copy_axis *axis = axes;
-    (void)error;
     memcpy(axes, copy->axes, (size_t)copy->count * sizeof *axes);
     for (int i = 1; i < copy->count && axis->size < copy->steps; i++) {
         axis = axes[i].size > axis->size ? &axes[i] : axis;

@@ -7,7 +7,6 @@
 #define TSI_EXEC_EXEC_H
 
 #include <stdatomic.h>
-#include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
 

@@ -8,7 +8,6 @@
 #include "engine/exec/scratch.h"
 
 #include <pthread.h>
-#include <stdbool.h>
 
 #include "engine/base/buf.h"
 #include "engine/base/memory.h"
@@ -29,8 +28,8 @@ struct tsi_scratch_extra {
     size_t bytes; // with this
 };
 
-static _Thread_local unsigned char *thread_block;
-static _Thread_local size_t touched_bytes; // of that block
+static thread_local unsigned char *thread_block;
+static thread_local size_t touched_bytes; // of that block
 static pthread_once_t key_once = PTHREAD_ONCE_INIT;
 static pthread_key_t key;
 static bool has_key;

@@ -10,8 +10,6 @@
 #ifndef TSI_FUNCTION_HANDOVER_H
 #define TSI_FUNCTION_HANDOVER_H
 
-#include <stdbool.h>
-
 #include "tessera/function.h"
 
 // A reference to memory. `release(owner)` ends it, on any thread and at any time.

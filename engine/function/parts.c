@@ -63,11 +63,10 @@ tsi_parts_next(struct tsi_part *part)
 }
 
 static tess_status
-run_parts(void *context, int64_t index, struct tsi_error *error)
+run_parts(void *context, int64_t index, struct tsi_error *)
 {
     struct tsi_parts_loop *loop = context;
     struct tsi_part part = {.loop = loop, .is_from_front = index == 0};
-    (void)error;
     if (loop->workspaces != NULL) {
         part.workspace = loop->workspaces + (uint64_t)index * loop->pitch_bytes;
     }

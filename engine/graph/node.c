@@ -28,8 +28,8 @@
 #include "engine/graph/premise.h"
 #include "engine/graph/session.h"
 
-_Static_assert(sizeof(struct tess_array) + 3 * sizeof(struct tess_array *) <= TSI_CELL_BYTES,
-               "a cell holds an element-wise node");
+static_assert(sizeof(struct tess_array) + 3 * sizeof(struct tess_array *) <= TSI_CELL_BYTES,
+              "a cell holds an element-wise node");
 
 static struct tess_array array_of_null = {
     .status = TESS_EINVAL,

@@ -30,7 +30,6 @@
 #ifndef TSI_GRAPH_NODE_H
 #define TSI_GRAPH_NODE_H
 
-#include <stdbool.h>
 #include <stdint.h>
 
 #include "engine/base/dtype.h"

@@ -7,7 +7,6 @@
 #define TSI_GRAPH_SESSION_H
 
 #include <sched.h>
-#include <stdbool.h>
 #include <stdint.h>
 
 #include "engine/base/error.h"

@@ -63,14 +63,14 @@
 static pthread_once_t once = PTHREAD_ONCE_INIT;
 static bool is_loaded;
 static void *loaded;
-static __typeof__(cblas_dgemm) *dgemm;
-static __typeof__(cblas_sgemm) *sgemm;
-static __typeof__(cblas_dsyrk) *dsyrk;
-static __typeof__(cblas_ssyrk) *ssyrk;
+static typeof(cblas_dgemm) *dgemm;
+static typeof(cblas_sgemm) *sgemm;
+static typeof(cblas_dsyrk) *dsyrk;
+static typeof(cblas_ssyrk) *ssyrk;
 
 // Calls of tsi_blas_begin() that this thread has not ended. Only the outermost one takes a place,
 // since a thread that waited for a second one could wait for ever.
-static _Thread_local int depth;
+static thread_local int depth;
 
 // The type of core to ask for, which OpenBLAS chooses itself for the processors of AMD that it has
 // heard of; on others it falls back to code without wide vectors. NULL where its choice is good.

@@ -5,7 +5,6 @@
 #ifndef TSI_KERNEL_BLAS_H
 #define TSI_KERNEL_BLAS_H
 
-#include <stdbool.h>
 #include <stdint.h>
 
 #include "engine/base/error.h"

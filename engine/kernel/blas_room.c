@@ -35,7 +35,7 @@ static size_t ration = TSI_THREADS_MAX;
 static pthread_cond_t own_returned = PTHREAD_COND_INITIALIZER;
 static void *own[TSI_THREADS_MAX];
 static bool is_borrowed[TSI_THREADS_MAX];
-static _Thread_local size_t last_borrowed;
+static thread_local size_t last_borrowed;
 
 void
 tsi_blas_room_open(void *(*take)(int), void (*give)(void *))

@@ -10,7 +10,6 @@
 #ifndef TSI_KERNEL_BLAS_ROOM_H
 #define TSI_KERNEL_BLAS_ROOM_H
 
-#include <stdbool.h>
 #include <stddef.h>
 
 #include "engine/base/fork.h"

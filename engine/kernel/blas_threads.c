@@ -28,7 +28,7 @@ static int *thread_count; // a variable of OpenBLAS
 
 static pthread_mutex_t mutex = PTHREAD_MUTEX_INITIALIZER; // guards of_process
 static struct limit of_process;
-static _Thread_local struct limit of_thread;
+static thread_local struct limit of_thread;
 
 static void
 find(void *library, const char *name, void *function)

@@ -7,8 +7,6 @@
 #ifndef TSI_KERNEL_BLAS_THREADS_H
 #define TSI_KERNEL_BLAS_THREADS_H
 
-#include <stdbool.h>
-
 #include "engine/base/fork.h"
 
 // `library` is the handle of OpenBLAS. Until this is called, the limit has no effect.

@@ -9,7 +9,6 @@
 #ifndef TSI_KERNEL_FFT_H
 #define TSI_KERNEL_FFT_H
 
-#include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
 

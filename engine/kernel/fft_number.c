@@ -5,6 +5,7 @@
 // otherwise on other processors.
 
 #include <math.h>
+#include <stdckdint.h>
 
 #include "engine/kernel/fft.h"
 
@@ -39,8 +40,7 @@ tsi_fft_product_modulo(int64_t a, int64_t b, int64_t n)
 {
     __extension__ typedef unsigned __int128 wide;
     int64_t product;
-    return __builtin_mul_overflow(a, b, &product) ? (int64_t)((wide)a * (wide)b % (wide)n)
-                                                  : product % n;
+    return ckd_mul(&product, a, b) ? (int64_t)((wide)a * (wide)b % (wide)n) : product % n;
 }
 
 struct tsi_fft_root

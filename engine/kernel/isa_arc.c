@@ -88,9 +88,8 @@ easy_atan2(tsi_vector_f64 x, tsi_vector_f64 y, bool is_short, tsi_math_mask *is_
 
 // Beyond 2^60 the result rounds to π/2.
 TSI_LANES_INLINE tsi_vector_f64
-easy_atan(tsi_vector_f64 x, tsi_vector_f64 y, bool is_short, tsi_math_mask *is_hard)
+easy_atan(tsi_vector_f64 x, tsi_vector_f64, bool is_short, tsi_math_mask *is_hard)
 {
-    (void)y;
     const tsi_vector_f64 size = tsi_math_abs(x);
     const tsi_math_mask is_swapped = TSI_LESS(1.0, size);
     const tsi_vector_f64 large = TSI_WHERE(TSI_LESS(0x1p60, size), 0x1p60, size);
@@ -120,9 +119,8 @@ sine_angle(tsi_vector_f64 size, tsi_math_mask is_far, tsi_vector_f64 n, tsi_vect
 }
 
 TSI_LANES_INLINE tsi_vector_f64
-easy_asin(tsi_vector_f64 x, tsi_vector_f64 y, bool is_short, tsi_math_mask *is_hard)
+easy_asin(tsi_vector_f64 x, tsi_vector_f64, bool is_short, tsi_math_mask *is_hard)
 {
-    (void)y;
     const tsi_vector_f64 size = tsi_math_abs(x);
     const tsi_math_mask is_far = TSI_LESS(0.5, size);
     *is_hard = TSI_MATH_NONE;
@@ -132,9 +130,8 @@ easy_asin(tsi_vector_f64 x, tsi_vector_f64 y, bool is_short, tsi_math_mask *is_h
 }
 
 TSI_LANES_INLINE tsi_vector_f64
-easy_acos(tsi_vector_f64 x, tsi_vector_f64 y, bool is_short, tsi_math_mask *is_hard)
+easy_acos(tsi_vector_f64 x, tsi_vector_f64, bool is_short, tsi_math_mask *is_hard)
 {
-    (void)y;
     const tsi_vector_f64 size = tsi_math_abs(x);
     const tsi_math_mask is_far = TSI_LESS(0.5, size);
     const tsi_vector_f64 n = TSI_WHERE(is_far, TSI_WHERE(TSI_LESS(x, 0.0), 4.0, 0.0), 2.0);

@@ -71,7 +71,7 @@ TSI_LANES_INLINE void
 tsi_draw_overlapped(struct tsi_draw_stream *stream, const struct tsi_draw_recipe *recipe,
                     struct tsi_draw_pairs *pairs)
 {
-    _Static_assert(TSI_DRAW_GROUP == 4 && TSI_PHILOX_ROUNDS == 10, "the order below needs these");
+    static_assert(TSI_DRAW_GROUP == 4 && TSI_PHILOX_ROUNDS == 10, "the order below needs these");
     struct tsi_draw_words words;
     tsi_vector_f64 k[TSI_DRAW_SIDE];
     tsi_vector_f64 s[TSI_DRAW_SIDE];

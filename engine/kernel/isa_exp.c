@@ -42,10 +42,8 @@ exp_rest(tsi_vector_f64 x, tsi_vector_f64 k)
 
 // Results that round to 0 are common, as in the tails of a Gaussian, so they are easy too.
 TSI_LANES_INLINE tsi_vector_f64
-easy_exp(tsi_vector_f64 x, tsi_vector_f64 y, bool is_short, tsi_math_mask *is_hard)
+easy_exp(tsi_vector_f64 x, tsi_vector_f64, bool, tsi_math_mask *is_hard)
 {
-    (void)y;
-    (void)is_short;
     const struct power p = split_power(x);
     const tsi_math_mask is_far = TSI_LESS(708.0, tsi_math_abs(x));
     *is_hard = is_far & TSI_LESS(-746.0, x);
@@ -56,9 +54,8 @@ easy_exp(tsi_vector_f64 x, tsi_vector_f64 y, bool is_short, tsi_math_mask *is_ha
 // The scale is applied in two factors, so that only the last product overflows, or is rounded to a
 // subnormal number. What is out of any range is brought near, where the result is the same.
 static tsi_vector_f64
-hard_exp(tsi_vector_f64 x, tsi_vector_f64 y)
+hard_exp(tsi_vector_f64 x, tsi_vector_f64)
 {
-    (void)y;
     x = TSI_WHERE(TSI_LESS(711.0, x), 711.0, TSI_WHERE(TSI_LESS(x, -750.0), -750.0, x));
     const struct power p = split_power(x);
     const tsi_vector_u64 k = p.bits - (tsi_vector_u64)tsi_lanes_all_f64(TSI_MATH_ROUND) + 2048;
@@ -69,9 +66,8 @@ hard_exp(tsi_vector_f64 x, tsi_vector_f64 y)
 }
 
 TSI_LANES_INLINE tsi_vector_f64
-easy_exp2(tsi_vector_f64 x, tsi_vector_f64 y, bool is_short, tsi_math_mask *is_hard)
+easy_exp2(tsi_vector_f64 x, tsi_vector_f64, bool is_short, tsi_math_mask *is_hard)
 {
-    (void)y;
     const struct tsi_exp_step step = tsi_exp_step(x + TSI_EXP_ROUND);
     *is_hard = TSI_LESS(1000.0, tsi_math_abs(x));
     return tsi_exp_finish(step, (x - step.k) * TSI_EXP_LOG_2, is_short);
@@ -123,18 +119,16 @@ share(struct tsi_math_pair e, double n, bool is_short)
 }
 
 TSI_LANES_INLINE tsi_vector_f64
-easy_expm1(tsi_vector_f64 x, tsi_vector_f64 y, bool is_short, tsi_math_mask *is_hard)
+easy_expm1(tsi_vector_f64 x, tsi_vector_f64, bool is_short, tsi_math_mask *is_hard)
 {
-    (void)y;
     *is_hard = TSI_LESS(TSI_EXP_MAX, x);
     return tsi_math_copysign(growth(TSI_WHERE(TSI_LESS(x, -40.0), -40.0, x), is_short).high, x);
 }
 
 // (E + E/(E + 1)) / 2
 TSI_LANES_INLINE tsi_vector_f64
-easy_sinh(tsi_vector_f64 x, tsi_vector_f64 y, bool is_short, tsi_math_mask *is_hard)
+easy_sinh(tsi_vector_f64 x, tsi_vector_f64, bool is_short, tsi_math_mask *is_hard)
 {
-    (void)y;
     const struct tsi_math_pair e = growth(tsi_math_abs(x), is_short);
     const struct tsi_math_pair q = share(e, 1.0, is_short);
     const struct tsi_math_pair sum = tsi_math_add_ordered(e.high, q.high);
@@ -145,9 +139,8 @@ easy_sinh(tsi_vector_f64 x, tsi_vector_f64 y, bool is_short, tsi_math_mask *is_h
 
 // (2 + E − E/(E + 1)) / 2
 TSI_LANES_INLINE tsi_vector_f64
-easy_cosh(tsi_vector_f64 x, tsi_vector_f64 y, bool is_short, tsi_math_mask *is_hard)
+easy_cosh(tsi_vector_f64 x, tsi_vector_f64, bool is_short, tsi_math_mask *is_hard)
 {
-    (void)y;
     const struct tsi_math_pair e = growth(tsi_math_abs(x), is_short);
     const struct tsi_math_pair q = share(e, 1.0, is_short);
     const struct tsi_math_pair part = tsi_math_add_ordered(e.high, -q.high);
@@ -159,9 +152,8 @@ easy_cosh(tsi_vector_f64 x, tsi_vector_f64 y, bool is_short, tsi_math_mask *is_h
 
 // E / (E + 2) with E of 2·x. Beyond 20 the result rounds to 1.
 TSI_LANES_INLINE tsi_vector_f64
-easy_tanh(tsi_vector_f64 x, tsi_vector_f64 y, bool is_short, tsi_math_mask *is_hard)
+easy_tanh(tsi_vector_f64 x, tsi_vector_f64, bool is_short, tsi_math_mask *is_hard)
 {
-    (void)y;
     const tsi_vector_f64 size = tsi_math_abs(x);
     const tsi_vector_f64 twice = TSI_WHERE(TSI_LESS(20.0, size), 40.0, size + size);
     const struct tsi_math_pair q = share(growth(twice, is_short), 2.0, is_short);

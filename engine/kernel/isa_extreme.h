@@ -76,8 +76,8 @@ typedef tsi_vector_f64 tsi_extreme_f64;
 #define TSI_EXTREME_PICK(name, kind, x, BELOW, y) _mm_##name##_##kind(x, y)
 #else
 #define TSI_EXTREME_PICK(name, kind, x, BELOW, y)                                                  \
-    (__typeof__(x))(((tsi_vector_i64)((x)BELOW(y)) & (tsi_vector_i64)(x)) |                        \
-                    (~(tsi_vector_i64)((x)BELOW(y)) & (tsi_vector_i64)(y)))
+    (typeof(x))(((tsi_vector_i64)((x)BELOW(y)) & (tsi_vector_i64)(x)) |                            \
+                (~(tsi_vector_i64)((x)BELOW(y)) & (tsi_vector_i64)(y)))
 #endif
 
 // Exchanges the groups of `bytes` bytes in each pair of such groups.

@@ -79,10 +79,8 @@ PLANE(any, 0, |)
 PLANE(all, 1, &)
 
 static void
-finish(int64_t count, void *out, const void *const *planes, double folded, double ddof)
+finish(int64_t count, void *out, const void *const *planes, double, double)
 {
-    (void)folded;
-    (void)ddof;
     __builtin_memmove(out, planes[0], (size_t)count);
 }
 

@@ -245,10 +245,8 @@ FINISH(truth, uint8_t, x != 0)
 TSI_FOR_NUMBER(FINISH_VALUE)
 
 static void
-finish_index(int64_t count, void *out, const void *const *planes, double folded, double ddof)
+finish_index(int64_t count, void *out, const void *const *planes, double, double)
 {
-    (void)folded;
-    (void)ddof;
     for (int64_t i = 0; i < count; i++) {
         ((int64_t *)out)[i] = ((const int64_t *)planes[1])[i];
     }

@@ -146,11 +146,10 @@ COUNT_DOWN(mean, double)
 
 static void
 prod_down_truth(int64_t rows, int64_t columns, const void *x, void *const *planes,
-                const struct tsi_fold_index *index)
+                const struct tsi_fold_index *)
 {
     uint64_t *restrict acc = planes[0];
     const uint8_t *restrict row = x;
-    (void)index;
     for (int64_t i = 0; i < rows; i++, row += columns) {
         for (int64_t j = 0; j < columns; j++) {
             acc[j] = row[j] != 0 ? acc[j] : 0;
@@ -160,10 +159,9 @@ prod_down_truth(int64_t rows, int64_t columns, const void *x, void *const *plane
 
 static void
 prod_across_truth(int64_t rows, int64_t columns, const void *x, void *const *planes,
-                  const struct tsi_fold_index *index)
+                  const struct tsi_fold_index *)
 {
     uint64_t *acc = planes[0];
-    (void)index;
     for (int64_t i = 0; i < rows && columns > 0; i++) {
         acc[i] = memchr((const uint8_t *)x + i * columns, 0, (size_t)columns) == NULL ? acc[i] : 0;
     }
@@ -285,10 +283,8 @@ PLANE(sum_float, double, 0.0, +)
 PLANE(prod_float, double, 1.0, *)
 
 static void
-finish_integer(int64_t count, void *out, const void *const *planes, double folded, double ddof)
+finish_integer(int64_t count, void *out, const void *const *planes, double, double)
 {
-    (void)folded;
-    (void)ddof;
     for (int64_t i = 0; i < count; i++) {
         ((uint64_t *)out)[i] = ((const uint64_t *)planes[0])[i];
     }

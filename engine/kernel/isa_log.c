@@ -37,9 +37,8 @@ long_log_of(struct tsi_log_parts p)
 }
 
 TSI_LANES_INLINE tsi_vector_f64
-easy_log(tsi_vector_f64 x, tsi_vector_f64 y, bool is_short, tsi_math_mask *is_hard)
+easy_log(tsi_vector_f64 x, tsi_vector_f64, bool is_short, tsi_math_mask *is_hard)
 {
-    (void)y;
     *is_hard = tsi_log_is_hard(x);
     const struct tsi_log_parts p = tsi_log_reduce(x, NULL);
     return is_short ? tsi_log_short(p) : log_of(p);
@@ -69,17 +68,15 @@ scaled_log(tsi_vector_f64 x, double high, double low, bool is_short)
 }
 
 TSI_LANES_INLINE tsi_vector_f64
-easy_log2(tsi_vector_f64 x, tsi_vector_f64 y, bool is_short, tsi_math_mask *is_hard)
+easy_log2(tsi_vector_f64 x, tsi_vector_f64, bool is_short, tsi_math_mask *is_hard)
 {
-    (void)y;
     *is_hard = tsi_log_is_hard(x);
     return scaled_log(x, 0x1.71547652b82fep0, 0x1.777d0ffda0d24p-56, is_short);
 }
 
 TSI_LANES_INLINE tsi_vector_f64
-easy_log10(tsi_vector_f64 x, tsi_vector_f64 y, bool is_short, tsi_math_mask *is_hard)
+easy_log10(tsi_vector_f64 x, tsi_vector_f64, bool is_short, tsi_math_mask *is_hard)
 {
-    (void)y;
     *is_hard = tsi_log_is_hard(x);
     return scaled_log(x, 0x1.bcb7b1526e50ep-2, 0x1.95355baaafad3p-57, is_short);
 }
@@ -87,9 +84,8 @@ easy_log10(tsi_vector_f64 x, tsi_vector_f64 y, bool is_short, tsi_math_mask *is_
 // Near 0, x itself is the reduced argument. Elsewhere the rounding error of 1 + x is added, times
 // the derivative of the logarithm.
 TSI_LANES_INLINE tsi_vector_f64
-easy_log1p(tsi_vector_f64 x, tsi_vector_f64 y, bool is_short, tsi_math_mask *is_hard)
+easy_log1p(tsi_vector_f64 x, tsi_vector_f64, bool is_short, tsi_math_mask *is_hard)
 {
-    (void)y;
     const tsi_vector_f64 sum = x + 1.0;
     const tsi_math_mask is_near = TSI_LESS(tsi_math_abs(x), 0x1p-5);
     struct tsi_log_parts p = tsi_log_reduce(sum, NULL);
@@ -138,26 +134,23 @@ odd_function(tsi_vector_f64 x, tsi_vector_f64 of_size, bool is_short)
 }
 
 TSI_LANES_INLINE tsi_vector_f64
-easy_asinh(tsi_vector_f64 x, tsi_vector_f64 y, bool is_short, tsi_math_mask *is_hard)
+easy_asinh(tsi_vector_f64 x, tsi_vector_f64, bool is_short, tsi_math_mask *is_hard)
 {
-    (void)y;
     *is_hard = TSI_LESS(0x1p480, tsi_math_abs(x));
     return odd_function(x, log_of_pair(add_root(tsi_math_abs(x), 1.0), is_short), is_short);
 }
 
 TSI_LANES_INLINE tsi_vector_f64
-easy_acosh(tsi_vector_f64 x, tsi_vector_f64 y, bool is_short, tsi_math_mask *is_hard)
+easy_acosh(tsi_vector_f64 x, tsi_vector_f64, bool is_short, tsi_math_mask *is_hard)
 {
-    (void)y;
     *is_hard = TSI_LESS(0x1p480, x);
     return TSI_WHERE(TSI_LESS(x, 1.0), (double)NAN, log_of_pair(add_root(x, -1.0), is_short));
 }
 
 // log((1 + x)/(1 − x)) / 2
 TSI_LANES_INLINE tsi_vector_f64
-easy_atanh(tsi_vector_f64 x, tsi_vector_f64 y, bool is_short, tsi_math_mask *is_hard)
+easy_atanh(tsi_vector_f64 x, tsi_vector_f64, bool is_short, tsi_math_mask *is_hard)
 {
-    (void)y;
     const tsi_vector_f64 size = tsi_math_abs(x);
     const struct tsi_math_pair above = tsi_math_add_ordered(TSI_MATH_VECTOR(1.0), size);
     const struct tsi_math_pair below = tsi_math_add_ordered(TSI_MATH_VECTOR(1.0), -size);
@@ -173,9 +166,8 @@ easy_atanh(tsi_vector_f64 x, tsi_vector_f64 y, bool is_short, tsi_math_mask *is_
 #define BLOCK 256
 
 TSI_LANES_INLINE double
-add_natural(double most, double more, bool are_equal)
+add_natural(double most, double more, bool)
 {
-    (void)are_equal;
     return most + more;
 }
 

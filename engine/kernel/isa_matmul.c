@@ -68,7 +68,7 @@ at_most(int64_t count, int64_t limit)
                                 const struct tsi_kernel_matrix *a, L *packed)                      \
     {                                                                                              \
         const T *const from = a->data;                                                             \
-        memset(packed, 0, (size_t)inner *ROWS * sizeof(L));                                        \
+        memset(packed, 0, (size_t)inner * ROWS * sizeof(L));                                       \
         for (int64_t r = 0; r < rows; r++) {                                                       \
             for (int64_t l = 0; l < inner; l++) {                                                  \
                 packed[l * ROWS + r] = (L)FROM_A(from[place(a, i0 + r, l0 + l)]);                  \
@@ -79,7 +79,7 @@ at_most(int64_t count, int64_t limit)
                                 const struct tsi_kernel_matrix *b, L *packed)                      \
     {                                                                                              \
         const T *const from = b->data;                                                             \
-        memset(packed, 0, (size_t)inner *WIDTH_##suffix * sizeof(L));                              \
+        memset(packed, 0, (size_t)inner * WIDTH_##suffix * sizeof(L));                             \
         for (int64_t l = 0; l < inner; l++) {                                                      \
             for (int64_t j = 0; j < columns; j++) {                                                \
                 packed[l * WIDTH_##suffix + j] = (L)FROM_B(from[place(b, l0 + l, j0 + j)]);        \
@@ -110,7 +110,7 @@ at_most(int64_t count, int64_t limit)
         L packed_b[INNER * WIDTH_##suffix];                                                        \
         T *const c = out;                                                                          \
         if (!add) {                                                                                \
-            memset(c, 0, (size_t)m *(size_t)n * sizeof(T));                                        \
+            memset(c, 0, (size_t)m * (size_t)n * sizeof(T));                                       \
         }                                                                                          \
         for (int64_t l = 0; l < k; l += INNER) {                                                   \
             const int64_t inner = at_most(k - l, INNER);                                           \

@@ -183,7 +183,7 @@ pack_right(const struct block *block)
 static void
 multiply_edge(const struct block *block, const struct tile *tile, int64_t rows, int64_t columns)
 {
-    _Alignas(LINE_BYTES) char copy[ROWS][TILE_ROW_BYTES] = {{0}};
+    alignas(LINE_BYTES) char copy[ROWS][TILE_ROW_BYTES] = {{0}};
     struct tile whole = *tile;
     whole.c = copy[0];
     whole.c_step_bytes = TILE_ROW_BYTES;

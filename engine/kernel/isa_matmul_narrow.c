@@ -166,8 +166,8 @@ multiply(const struct tsi_kernel_stack *one, struct block block, char *packed, c
 void
 TSI_ISA_NAME(tsi_isa_matmul_narrow)(const struct tsi_kernel_stack *one)
 {
-    _Alignas(LINE_BYTES) char packed[BLOCK * BLOCK * sizeof(double)];
-    _Alignas(LINE_BYTES) char sums[BLOCK * BLOCK * sizeof(double)];
+    alignas(LINE_BYTES) char packed[BLOCK * BLOCK * sizeof(double)];
+    alignas(LINE_BYTES) char sums[BLOCK * BLOCK * sizeof(double)];
     const int64_t row_bytes = one->n * (int64_t)tess_dtype_bytes(one->dtype);
     const struct block block = {
         .row_step = one->a.transposed ? 1 : one->a.step,

@@ -301,7 +301,7 @@ add_short_columns(struct product p, int64_t whole)
 static inline void
 add_columns(struct product p)
 {
-    _Alignas(LINE_BYTES) lanes room[HEIGHT / WIDTH];
+    alignas(LINE_BYTES) lanes room[HEIGHT / WIDTH];
     const bool is_shallow = p.k < 2 * STREAMS;
     lanes *sums = is_shallow ? (lanes *)p.y : room;
     // A stream of few columns goes on in the next block.

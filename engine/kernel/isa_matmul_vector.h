@@ -73,7 +73,7 @@ some_columns(struct product p, int64_t first, int64_t count, int64_t step)
 static inline void
 add_columns_as_rows(struct product p)
 {
-    _Alignas(LINE_BYTES) real sums[LEVELS][STRIP];
+    alignas(LINE_BYTES) real sums[LEVELS][STRIP];
     for (int64_t first = 0; first < p.m; first += STRIP) {
         for (int64_t l = 0; l < p.k; l += SPAN) {
             struct product part = some_columns(p, l, SPAN, p.step);

@@ -80,7 +80,7 @@ repeat_row(int64_t rows, int64_t bytes, unsigned char *out, const unsigned char 
                : row == 2     ? move_##bits(rows, 1, out, in, 2, 0)                                \
                : row == 3     ? move_##bits(rows, 1, out, in, 3, 0)                                \
                : row == 4     ? move_##bits(rows, 1, out, in, 4, 0)                                \
-                              : false;                                                                 \
+                              : false;                                                             \
     }
 
 NARROW(8)

@@ -97,9 +97,8 @@ sum_series(struct series series, struct pair q)
 
 // With x = n + r, n whole, sin(πx) is ±sin(πr), and r is exact.
 static tsi_vector_f64
-sinc_lanes(tsi_vector_f64 x, tsi_vector_f64 y)
+sinc_lanes(tsi_vector_f64 x, tsi_vector_f64)
 {
-    (void)y;
     const tsi_vector_f64 size =
         choose(magnitude(x) < SMALL, magnitude(x), tsi_lanes_all_f64(SMALL));
     const tsi_vector_f64 shifted = size + WHOLE;
@@ -131,9 +130,8 @@ i0_far(tsi_vector_f64 x)
 }
 
 static tsi_vector_f64
-i0_lanes(tsi_vector_f64 x, tsi_vector_f64 y)
+i0_lanes(tsi_vector_f64 x, tsi_vector_f64)
 {
-    (void)y;
     tsi_vector_f64 size = choose(magnitude(x) < SMALL, magnitude(x), tsi_lanes_all_f64(SMALL));
     size = choose(size > I0_INFINITE, size, tsi_lanes_all_f64(I0_INFINITE));
     const tsi_vector_i64 is_far = size >= I0_FAR;

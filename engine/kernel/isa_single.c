@@ -170,13 +170,11 @@ through_float64(floats x)
 }
 
 static void
-exp_f32(int64_t count, void *out, const void *a, const void *b, const void *c)
+exp_f32(int64_t count, void *out, const void *a, const void *, const void *)
 {
     float *r = out;
     const float *xs = a;
     int64_t i = 0;
-    (void)b;
-    (void)c;
     for (; i + LANES <= count; i += LANES) {
         floats x;
         mask is_hard;

@@ -5,6 +5,8 @@
 
 #include "engine/kernel/isa.h"
 
+#include <stdckdint.h>
+
 // The index of element t, wrapping as the contract of struct tsi_kernel_index says.
 static inline int64_t
 index_at(struct tsi_kernel_index index, int64_t t)
@@ -19,8 +21,8 @@ is_short(struct tsi_kernel_index index, int64_t count)
     const int64_t end = INT64_C(1) << 52;
     int64_t last;
     return index.first >= 0 && index.first < end && count > 0 &&
-           !__builtin_mul_overflow(count - 1, index.stride, &last) &&
-           !__builtin_add_overflow(last, index.first, &last) && last >= 0 && last < end;
+           !ckd_mul(&last, count - 1, index.stride) && !ckd_add(&last, last, index.first) &&
+           last >= 0 && last < end;
 }
 
 // The number, by the significand of 2^52 + index: below AVX-512 no instruction converts a register

@@ -25,7 +25,7 @@ TSI_LANES_INLINE struct tsi_math_pair
 tsi_special_piece(const double (*table)[16], int rows, tsi_vector_u64 index, tsi_vector_f64 x,
                   tsi_vector_f64 shift, bool is_short)
 {
-    const double(*c)[16] = table + 3;
+    const double (*c)[16] = table + 3;
     const int count = is_short ? 2 * (rows - 3) / 3 : rows - 3;
     const tsi_vector_f64 d = x - (tsi_lanes_pick(table[0], index) - shift);
     const tsi_vector_f64 square = d * d;

@@ -249,9 +249,8 @@ small_tan(tsi_vector_f64 h, tsi_vector_f64 low, bool is_short)
 
 // With t = tan(r/2), the result is 2·t/(1 − t²) for even k and (t² − 1)/(2·t) for odd k.
 TSI_LANES_INLINE tsi_vector_f64
-easy_tan(tsi_vector_f64 x, tsi_vector_f64 y, bool is_short, tsi_math_mask *is_hard)
+easy_tan(tsi_vector_f64 x, tsi_vector_f64, bool is_short, tsi_math_mask *is_hard)
 {
-    (void)y;
     const struct reduced r = reduce_near(x, 0);
     const struct tsi_math_pair t = small_tan(r.high * 0.5, r.low * -0.5, is_short);
     const tsi_vector_f64 twice = t.high + t.high;

@@ -14,7 +14,6 @@
 #ifndef TSI_KERNEL_KERNEL_H
 #define TSI_KERNEL_KERNEL_H
 
-#include <stdbool.h>
 #include <stdint.h>
 
 #include "engine/base/acc.h"

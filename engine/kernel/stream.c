@@ -152,8 +152,8 @@ static void
 transpose_nontemporal(int64_t rows, int64_t columns, size_t bytes, uint8_t *out, int64_t out_step,
                       const uint8_t *in, int64_t in_step)
 {
-    _Alignas(LINE) uint8_t tile[TILE_ROWS * (TILE_BYTES + LINE)];
-    _Static_assert(sizeof(tile) >= UNEVEN_ROWS * (UNEVEN_BYTES + LINE), "a tile has room");
+    alignas(LINE) uint8_t tile[TILE_ROWS * (TILE_BYTES + LINE)];
+    static_assert(sizeof(tile) >= UNEVEN_ROWS * (UNEVEN_BYTES + LINE), "a tile has room");
     tsi_kernel_transpose *const transpose = tsi_kernel()->transpose[__builtin_ctzll(bytes)];
     const bool is_even = out_step % (int64_t)LINE == 0;
     const int64_t height = is_even ? TILE_ROWS : UNEVEN_ROWS;

@@ -7,7 +7,6 @@
 #ifndef TSI_NET_ADDRESS_H
 #define TSI_NET_ADDRESS_H
 
-#include <stdbool.h>
 #include <stddef.h>
 #include <sys/socket.h>
 

@@ -11,7 +11,6 @@
 #ifndef TSI_NET_CONNECTION_H
 #define TSI_NET_CONNECTION_H
 
-#include <stdbool.h>
 #include <stdint.h>
 
 #include "engine/base/error.h"

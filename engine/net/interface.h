@@ -5,7 +5,6 @@
 #ifndef TSI_NET_INTERFACE_H
 #define TSI_NET_INTERFACE_H
 
-#include <stdbool.h>
 #include <stddef.h>
 #include <sys/socket.h>
 

@@ -6,8 +6,6 @@
 #ifndef TSI_NET_IPC_H
 #define TSI_NET_IPC_H
 
-#include <stdbool.h>
-
 // The path of "ipc://path", NULL for other addresses.
 const char *tsi_ipc_path(const char *address);
 

@@ -8,7 +8,6 @@
 #ifndef TSI_NET_LATER_H
 #define TSI_NET_LATER_H
 
-#include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
 

@@ -528,11 +528,8 @@ wait_for_returns(struct tsi_lender *lender)
 }
 
 static struct tsi_buf *
-have_nothing(void *context, tsi_key key, const char **text)
+have_nothing(void *, tsi_key, const char **)
 {
-    (void)context;
-    (void)key;
-    (void)text;
     return NULL;
 }
 

@@ -10,7 +10,6 @@
 #ifndef TSI_NET_NET_H
 #define TSI_NET_NET_H
 
-#include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
 

@@ -59,10 +59,9 @@ tsi_outbox_has_room(const struct tsi_outbox *outbox, size_t count)
 }
 
 static void
-free_parcel(void *bytes, void *hint)
+free_parcel(void *, void *hint)
 {
     struct parcel *parcel = hint;
-    (void)bytes;
     (void)atomic_load_explicit(&parcel->is_made, memory_order_acquire);
     atomic_fetch_sub_explicit(&parcel->outbox->bytes, parcel->charge, memory_order_relaxed);
     tsi_outbox_free(parcel->outbox);

@@ -5,7 +5,6 @@
 #ifndef TSI_NET_PRIVATE_FILE_H
 #define TSI_NET_PRIVATE_FILE_H
 
-#include <stdbool.h>
 #include <stddef.h>
 
 #include "engine/base/error.h"

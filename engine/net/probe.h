@@ -7,7 +7,6 @@
 #ifndef TSI_NET_PROBE_H
 #define TSI_NET_PROBE_H
 
-#include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
 

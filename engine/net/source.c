@@ -271,9 +271,8 @@ has_room(const struct tsi_fetch *fetch)
 
 // The memory of a place is not ours to give back.
 static void
-leave_place(void *owner)
+leave_place(void *)
 {
-    (void)owner;
 }
 
 // Gives a fetch the memory of its chunk. That of a large one is made by a thread of its own: false

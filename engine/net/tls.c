@@ -80,7 +80,7 @@ enum {
 static const unsigned char identity[] = "tessera data connections 1";
 
 static struct {
-#define DECLARE(name) __typeof__(name) *(name);
+#define DECLARE(name) typeof(name) *(name);
     CALLS(DECLARE)
 #undef DECLARE
 } openssl;
@@ -149,11 +149,8 @@ write_sealed(BIO *bio, const char *bytes, int count)
 }
 
 static long
-control(BIO *bio, int command, long number, void *pointer)
+control(BIO *, int command, long, void *)
 {
-    (void)bio;
-    (void)number;
-    (void)pointer;
     return command == BIO_CTRL_FLUSH ? 1 : 0;
 }
 
@@ -176,10 +173,9 @@ wrap_key(SSL *ssl)
 }
 
 static int
-offer_key(SSL *ssl, const EVP_MD *digest, const unsigned char **name, size_t *name_bytes,
+offer_key(SSL *ssl, const EVP_MD *, const unsigned char **name, size_t *name_bytes,
           SSL_SESSION **key)
 {
-    (void)digest;
     *name = identity;
     *name_bytes = sizeof identity - 1;
     *key = wrap_key(ssl);

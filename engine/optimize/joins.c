@@ -11,6 +11,8 @@
 #include "engine/graph/constructors/view.h"
 #include "engine/optimize/join_calls.h"
 
+#include <stdckdint.h>
+
 // Every task looks at all parts, and each of them takes an input of a tile program.
 enum { PIECES_MAX = 12 };
 
@@ -57,8 +59,7 @@ extend(struct piece *piece, const struct position *position, bool *is_empty)
         int64_t end = 0;
         int64_t reach = 0;
         if (axis == position->axis) {
-            if (__builtin_mul_overflow(piece->view.stride[a], position->grid->axis[axis].size,
-                                       &reach) ||
+            if (ckd_mul(&reach, piece->view.stride[a], position->grid->axis[axis].size) ||
                 reach > TSI_MAP_NUMBER_MAX / 4 || reach < -TSI_MAP_NUMBER_MAX / 4) {
                 return false;
             }

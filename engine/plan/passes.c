@@ -233,10 +233,8 @@ reads_local_store(const struct tsi_program *program)
 }
 
 static bool
-is_local(void *context, const struct tsi_chunk_op *read, uint64_t spilled_bytes)
+is_local(void *, const struct tsi_chunk_op *read, uint64_t)
 {
-    (void)context;
-    (void)spilled_bytes;
     return !read->call.waits;
 }
 

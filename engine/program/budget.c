@@ -5,6 +5,7 @@
 
 #include "engine/program/budget.h"
 
+#include <stdckdint.h>
 #include <stdint.h>
 
 void *
@@ -14,7 +15,7 @@ tsi_budget_take(struct tsi_budget *budget, size_t count, size_t bytes)
     if (budget->status != TESS_OK) {
         return NULL;
     }
-    if (__builtin_mul_overflow(count, bytes, &total) || total > budget->left) {
+    if (ckd_mul(&total, count, bytes) || total > budget->left) {
         budget->status = TESS_ELIMIT;
         return NULL;
     }

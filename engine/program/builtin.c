@@ -107,10 +107,9 @@ is_fold_valid(const struct tsi_program *program, const struct tsi_chunk_op *op)
 }
 
 static bool
-is_join_valid(const struct tsi_program *program, const struct tsi_chunk_op *op)
+is_join_valid(const struct tsi_program *, const struct tsi_chunk_op *op)
 {
     const tess_arguments *path = &op->call.arguments;
-    (void)program;
     return op->input_count > 0 && !op->is_planes && tsi_grid_equal(&op->loop, &op->array) &&
            path->byte_count < TSI_PATH_MAX &&
            (path->byte_count == 0 || strlen(path->bytes) == path->byte_count);

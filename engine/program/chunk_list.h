@@ -9,7 +9,6 @@
 
 #include "engine/program/budget.h"
 
-#include <stdbool.h>
 #include <stdint.h>
 
 struct tsi_chunk_list {

@@ -10,7 +10,6 @@
 #ifndef TSI_PROGRAM_EXCHANGE_H
 #define TSI_PROGRAM_EXCHANGE_H
 
-#include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
 

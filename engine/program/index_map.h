@@ -30,7 +30,6 @@
 #ifndef TSI_PROGRAM_INDEX_MAP_H
 #define TSI_PROGRAM_INDEX_MAP_H
 
-#include <stdbool.h>
 #include <stdint.h>
 
 #include "engine/base/error.h"

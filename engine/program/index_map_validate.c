@@ -8,6 +8,7 @@
 #include "engine/program/chunk_list.h"
 #include "engine/program/index_map.h"
 
+#include <stdckdint.h>
 #include <stddef.h>
 
 #include "engine/base/memory.h"
@@ -44,7 +45,7 @@ validate_axis(const struct tsi_map_axis *rule, const struct tsi_grid *loop,
     int64_t reach = 0;
     if (rule->extent < 1 || !is_moderate(rule->extent) || !is_moderate(rule->offset) ||
         !is_moderate(rule->stride) || !is_moderate(size) || !is_moderate(source->size) ||
-        __builtin_mul_overflow(rule->stride, size, &reach) || !is_moderate(reach)) {
+        ckd_mul(&reach, rule->stride, size) || !is_moderate(reach)) {
         return tsi_error_set(error, TESS_EPROTOCOL, "has an offset, stride or extent out of range");
     }
     if (rule->list != NULL && !is_list_valid(rule, loop, source)) {

@@ -29,7 +29,6 @@
 #ifndef TSI_PROGRAM_PROGRAM_H
 #define TSI_PROGRAM_PROGRAM_H
 
-#include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
 

@@ -12,7 +12,6 @@
 #ifndef TSI_PROGRAM_TILE_H
 #define TSI_PROGRAM_TILE_H
 
-#include <stdbool.h>
 #include <stdint.h>
 
 #include "engine/base/dtype.h"

@@ -5,8 +5,6 @@
 #ifndef TSI_RANKS_LAUNCHER_H
 #define TSI_RANKS_LAUNCHER_H
 
-#include <stdbool.h>
-
 enum { TSI_LAUNCHER_NAME_MAX = 160 };
 
 struct tsi_launcher {

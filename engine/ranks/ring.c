@@ -7,7 +7,6 @@
 // other, and a rank publishes its attention and then reads the counters, all sequentially
 // consistent: so either the rank sees the frame, or the writer sees that it has to wake the rank.
 
-#include <stdalign.h>
 #include <string.h>
 #include <sys/socket.h>
 

@@ -118,10 +118,9 @@ struct awaited {
 };
 
 static bool
-is_any_over(const struct tsi_world *ranks, const void *context)
+is_any_over(const struct tsi_world *, const void *context)
 {
     const struct awaited *awaited = context;
-    (void)ranks;
     for (size_t i = 0; i < awaited->count; i++) {
         if (awaited->requests[i]->state != TSI_WORLD_PENDING) {
             return true;
@@ -200,9 +199,8 @@ tsi_world_failure(struct tsi_world *ranks)
 }
 
 static bool
-is_flushed(const struct tsi_world *ranks, const void *context)
+is_flushed(const struct tsi_world *ranks, const void *)
 {
-    (void)context;
     if (ranks->failure != finalized) {
         return true;
     }

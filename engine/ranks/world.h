@@ -11,7 +11,6 @@
 #define TSI_RANKS_WORLD_H
 
 #include <stdatomic.h>
-#include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
 

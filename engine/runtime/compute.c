@@ -156,7 +156,7 @@ plan_and_hold(struct tess_future *future, enum tsi_purpose purpose,
     return status;
 }
 
-static _Thread_local enum { DRY_RUN_OFF, DRY_RUN_ON, DRY_RUN_REFUSED } dry_run;
+static thread_local enum { DRY_RUN_OFF, DRY_RUN_ON, DRY_RUN_REFUSED } dry_run;
 
 void
 tess_dry_run_begin(void)

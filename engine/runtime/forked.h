@@ -8,8 +8,6 @@
 #ifndef TSI_RUNTIME_FORKED_H
 #define TSI_RUNTIME_FORKED_H
 
-#include <stdbool.h>
-
 #include "engine/graph/session.h"
 
 // From now on `session` ends in children; false when memory is out.

@@ -212,9 +212,8 @@ local_crew(struct tsi_backend *backend)
 }
 
 static void
-release_chunk(void *context, void *handle)
+release_chunk(void *, void *handle)
 {
-    (void)context;
     tsi_buf_unref(handle);
 }
 

@@ -170,9 +170,8 @@ list_inputs(const struct direct_run *run, struct tsi_attempt_slot *slot)
 }
 
 static void
-leave_to_caller(void *memory)
+leave_to_caller(void *)
 {
-    (void)memory;
 }
 
 // The place of the slot's chunk in the caller's result, or NULL if it must be made elsewhere.

@@ -94,9 +94,8 @@ read_cuts(struct tsi_planning *planning, const struct tsi_plan *plan)
 }
 
 static struct tess_array *
-find_input(void *context, const struct tsi_history_input *input, const struct tess_array *model)
+find_input(void *, const struct tsi_history_input *input, const struct tess_array *model)
 {
-    (void)context;
     if (input->history == NULL) {
         return input->node;
     }

@@ -7,7 +7,7 @@
 
 #include "engine/program/user.h"
 
-_Static_assert(TESS_RETRIES_MAX == TSI_OP_RETRIES_MAX, "a program can hold any number of retries");
+static_assert(TESS_RETRIES_MAX == TSI_OP_RETRIES_MAX, "a program can hold any number of retries");
 
 void
 tess_session_attempts(tess_session *session, tess_choose_attempts *choose, void *user)

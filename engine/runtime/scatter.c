@@ -5,7 +5,6 @@
 
 #include "engine/runtime/scatter.h"
 
-#include <stdbool.h>
 #include <string.h>
 
 #include "engine/base/team.h"

@@ -6,7 +6,6 @@
 #define TSI_RUNTIME_SCATTER_H
 
 #include <stdatomic.h>
-#include <stdbool.h>
 #include <stddef.h>
 
 #include "engine/base/grid.h"

@@ -5,7 +5,6 @@
 #ifndef TSI_RUNTIME_SPAN_H
 #define TSI_RUNTIME_SPAN_H
 
-#include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
 

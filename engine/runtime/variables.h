@@ -5,8 +5,6 @@
 #ifndef TSI_RUNTIME_VARIABLES_H
 #define TSI_RUNTIME_VARIABLES_H
 
-#include <stdbool.h>
-
 #include "engine/base/error.h"
 #include "tessera/session.h"
 

@@ -154,10 +154,8 @@ tess_visit_tasks(tess_array *const *arrays, int count, int64_t limit,
 }
 
 static void
-ignore_task(void *context, const tess_planned_task *task)
+ignore_task(void *, const tess_planned_task *)
 {
-    (void)context;
-    (void)task;
 }
 
 tess_status

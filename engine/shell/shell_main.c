@@ -103,10 +103,8 @@ note_signal(int number)
 }
 
 static int
-goes_on(void *user, const tess_progress *progress)
+goes_on(void *, const tess_progress *)
 {
-    (void)user;
-    (void)progress;
     return stopped_by == 0;
 }
 

@@ -5,7 +5,6 @@
 #ifndef TSI_STORAGE_BASE64_H
 #define TSI_STORAGE_BASE64_H
 
-#include <stdbool.h>
 #include <stddef.h>
 
 // Decodes `length` characters, with their padding, into `out`. That has room for three quarters as

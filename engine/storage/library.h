@@ -7,7 +7,6 @@
 #define TSI_STORAGE_LIBRARY_H
 
 #include <stdatomic.h>
-#include <stdbool.h>
 #include <stddef.h>
 
 #include "engine/base/error.h"
@@ -28,7 +27,7 @@ struct tsi_library {
     }(name);                                                                                       \
     static struct tsi_library name##_library = {                                                   \
         files "\0", SYMBOLS(TSI_LIBRARY_NAME), &(name), NULL, false, NULL}
-#define TSI_LIBRARY_FIELD(symbol) __typeof__(symbol) *(symbol);
+#define TSI_LIBRARY_FIELD(symbol) typeof(symbol) *(symbol);
 #define TSI_LIBRARY_NAME(symbol) #symbol "\0"
 
 // Fails with TESS_EINVAL, and names the file that is to be installed.

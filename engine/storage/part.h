@@ -5,7 +5,6 @@
 #ifndef TSI_STORAGE_PART_H
 #define TSI_STORAGE_PART_H
 
-#include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
 

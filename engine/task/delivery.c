@@ -132,9 +132,8 @@ tsi_delivery_finish(struct tsi_caller *caller)
 
 // The C library of GNU lets a handler call exit(): it goes on with the remaining handlers.
 static void
-finish_all(int status, void *unused)
+finish_all(int status, void *)
 {
-    (void)unused;
     pthread_mutex_lock(&mutex);
     for (struct tsi_caller *caller = LIST_FIRST(&callers); caller != NULL;
          caller = LIST_NEXT(caller, of_process)) {

@@ -5,7 +5,6 @@
 #ifndef TSI_TASK_OBJECTS_H
 #define TSI_TASK_OBJECTS_H
 
-#include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
 

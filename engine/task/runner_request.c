@@ -7,8 +7,8 @@
 #include "engine/task/objects.h"
 #include "engine/task/runner_state.h"
 
-_Static_assert(offsetof(struct tsi_runner_job, calls) == offsetof(struct tsi_request, calls),
-               "a job starts like a request");
+static_assert(offsetof(struct tsi_runner_job, calls) == offsetof(struct tsi_request, calls),
+              "a job starts like a request");
 
 // How long a thread keeps its turn for a task that it has asked to get back.
 #define RECLAIM_NS (100 * TSI_MILLISECOND)

@@ -19,7 +19,7 @@ struct substitute {
 };
 
 // Whose task this thread runs.
-static _Thread_local struct tsi_runner *running;
+static thread_local struct tsi_runner *running;
 
 void
 tsi_runner_enter_task(struct tsi_runner *runner)

@@ -25,18 +25,15 @@ static _Atomic(const struct tsi_runner *) leader;
 static atomic_int overdue;
 
 static void
-note_memory(int number, siginfo_t *info, void *context)
+note_memory(int, siginfo_t *info, void *)
 {
-    (void)number;
-    (void)context;
     held_mib = info->si_value.sival_int;
     is_over_memory = true;
 }
 
 static void
-die_with_group(int number)
+die_with_group(int)
 {
-    (void)number;
     kill(getpgrp() == getpid() ? 0 : getpid(), SIGKILL);
 }
 

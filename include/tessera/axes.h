@@ -183,19 +183,4 @@ template <> struct tess_axis_given<true> : tess_axis_given<false> {
 #define TESS_AXES_SECOND(a, axis, ...) a, TESS_GIVEN_AXIS(axis), __VA_ARGS__
 #define TESS_AXES_MAYBE_SECOND(a, b, ...) a, TESS_AXES_FOUND(b), __VA_ARGS__
 
-// Earlier names of these checks, for programs that wrap the functions in macros of their own.
-#define TESS_AXES_GIVEN(axes) TESS_GIVEN_AXES(axes)
-#define TESS_AXES_OF_TWO(...) TESS_ARGS_2(_, AXES, __VA_ARGS__)
-#define TESS_AXES_OF_THREE(...) TESS_ARGS_3(_, AXES, _, __VA_ARGS__)
-#define TESS_AXES_LEAVE(...) __VA_ARGS__
-#define TESS_AXES_LOOK_AT_TWO(x, axes) x, TESS_GIVEN_AXES(axes)
-#define TESS_AXES_LOOK_AT_THREE(x, axes, ddof) x, TESS_GIVEN_AXES(axes), ddof
-#if defined(__clang__) && !defined(__cplusplus)
-#define TESS_AXES_OVERLOAD(type, attribute)                                                        \
-    static inline __attribute__((overloadable)) attribute tess_axes tess_axes_given(type axes)     \
-    {                                                                                              \
-        return (tess_axes)axes;                                                                    \
-    }
-#endif
-
 #endif

@@ -13,7 +13,6 @@
 
 #include "python/core/py_section.h"
 
-#include <stdbool.h>
 #include <stdio.h>
 #include <string.h>
 

@@ -38,7 +38,7 @@ struct access {
 typedef TSI_VEC(struct access) access_list;
 
 static atomic_int task_count;
-static _Thread_local int task_depth;
+static thread_local int task_depth;
 static atomic_bool has_lost_accesses;
 static atomic_bool is_noted[DESCRIPTORS_MAX];
 static pthread_mutex_t lock = PTHREAD_MUTEX_INITIALIZER;
@@ -229,9 +229,8 @@ observed_stat(const char *name, struct stat *info)
 
 // Programs that were built before glibc 2.33 call this. 64-bit systems have only one version.
 static int
-observed_versioned_stat(int version, const char *name, struct stat *info)
+observed_versioned_stat(int, const char *name, struct stat *info)
 {
-    (void)version;
     return observed_stat(name, info);
 }
 
@@ -298,20 +297,17 @@ reset_in_child(void)
 }
 
 static PyObject *
-accesses_redirect(PyObject *module, PyObject *unused)
+accesses_redirect(PyObject *, PyObject *)
 {
     static bool handles_forks;
-    (void)module;
-    (void)unused;
     handles_forks = handles_forks || pthread_atfork(NULL, NULL, reset_in_child) == 0;
     return PyLong_FromLong(handles_forks ? tsi_py_redirect(redirections) : -1);
 }
 
 static PyObject *
-accesses_count_task(PyObject *module, PyObject *args)
+accesses_count_task(PyObject *, PyObject *args)
 {
     int change = 0;
-    (void)module;
     if (!PyArg_ParseTuple(args, "i:accesses_count_task", &change)) {
         return NULL;
     }
@@ -321,10 +317,8 @@ accesses_count_task(PyObject *module, PyObject *args)
 }
 
 static PyObject *
-accesses_forget_descriptors(PyObject *module, PyObject *unused)
+accesses_forget_descriptors(PyObject *, PyObject *)
 {
-    (void)module;
-    (void)unused;
     for (int i = 0; i < DESCRIPTORS_MAX; i++) {
         atomic_store_explicit(&is_noted[i], false, memory_order_relaxed);
     }
@@ -332,10 +326,8 @@ accesses_forget_descriptors(PyObject *module, PyObject *unused)
 }
 
 static PyObject *
-accesses_take(PyObject *module, PyObject *unused)
+accesses_take(PyObject *, PyObject *)
 {
-    (void)module;
-    (void)unused;
     pthread_mutex_lock(&lock);
     access_list taken = accesses;
     accesses = (access_list){0};

@@ -35,9 +35,8 @@ adapt_setitem(tess_array *x, tess_indices key, tess_array *const *arrays, int co
 }
 
 static inline tess_array *
-adapt_seeded_shuffle(tess_session *session, tess_array *x, int axis)
+adapt_seeded_shuffle(tess_session *, tess_array *x, int axis)
 {
-    (void)session;
     return (tess_random_shuffle)(x, axis);
 }
 

@@ -82,8 +82,8 @@ call_library(tess_session *session, struct declaration *declared)
     }
     PyThreadState *thread = PyEval_SaveThread();
     tess_array *first =
-        count == 0            ? (declared->is_sliceable ? tess_from_slices
-                                                        : tess_from_function)(session, &declared->apply)
+        count == 0 ? (declared->is_sliceable ? tess_from_slices
+                                             : tess_from_function)(session, &declared->apply)
         : declared->has_halos ? (tess_map_overlap)(&declared->apply, inputs, count, declared->halos)
                               : (tess_map_blocks)(&declared->apply, inputs, count);
     PyEval_RestoreThread(thread);
@@ -127,14 +127,13 @@ make(struct declaration *declared)
 }
 
 static PyObject *
-apply(PyObject *module, PyObject *args)
+apply(PyObject *, PyObject *args)
 {
     struct declaration declared = {0};
     const char *name = NULL;
     long long token = 0;
     Py_ssize_t byte_count = 0;
     Py_ssize_t workspace_bytes = 0;
-    (void)module;
     if (!PyArg_ParseTuple(args, "zLy#O&O&O&nO&|pi:apply", &name, &token,
                           &declared.apply.arguments.bytes, &byte_count, tsi_py_handle,
                           &declared.handles[0], convert_inputs, &declared, convert_results,
@@ -223,7 +222,7 @@ lay_out(struct tsi_py_session *home, const struct declaration *declared,
 }
 
 static PyObject *
-gufunc_layout(PyObject *module, PyObject *args)
+gufunc_layout(PyObject *, PyObject *args)
 {
     struct declaration declared = {0};
     struct gufunc gufunc = {.options.struct_bytes = sizeof gufunc.options};
@@ -231,7 +230,6 @@ gufunc_layout(PyObject *module, PyObject *args)
     int keepdims = 0;
     int allow_rechunk = 0;
     long long limit_bytes = 0;
-    (void)module;
     if (!PyArg_ParseTuple(args, "O&sO&O&O&ppLs:gufunc_layout", tsi_py_home, &home,
                           &gufunc.signature, convert_inputs, &declared, convert_axes, &gufunc,
                           convert_axis, &gufunc, &keepdims, &allow_rechunk, &limit_bytes,

@@ -156,14 +156,13 @@ tsi_py_settle(PyObject *self)
 }
 
 static PyObject *
-array_ndim(PyObject *self, void *unused)
+array_ndim(PyObject *self, void *)
 {
-    (void)unused;
     return PyLong_FromLong(tess_array_ndim(array_of(self)) - hidden_axes(self));
 }
 
 static PyObject *
-array_shape(PyObject *self, void *unused)
+array_shape(PyObject *self, void *)
 {
     if (!tsi_py_settle(self)) {
         return NULL;
@@ -171,7 +170,6 @@ array_shape(PyObject *self, void *unused)
     tess_shape shape = tess_array_shape(array_of(self));
     shape.ndim -= hidden_axes(self);
     PyObject *result = PyTuple_New(shape.ndim);
-    (void)unused;
     for (int i = 0; i < shape.ndim && result != NULL; i++) {
         PyObject *size = PyLong_FromLongLong(shape.size[i]);
         if (size == NULL || PyTuple_SetItem(result, i, size) < 0) {
@@ -182,7 +180,7 @@ array_shape(PyObject *self, void *unused)
 }
 
 static PyObject *
-array_chunks(PyObject *self, void *unused)
+array_chunks(PyObject *self, void *)
 {
     if (!tsi_py_settle(self)) {
         return NULL;
@@ -194,7 +192,6 @@ array_chunks(PyObject *self, void *unused)
     }
     const int ndim = tess_array_shape(array_of(self)).ndim - hidden_axes(self);
     PyObject *result = PyTuple_New(ndim);
-    (void)unused;
     for (int i = 0; i < ndim && result != NULL; i++) {
         // Another thread may replace the expression while this calls Python.
         PyObject *sizes = tsi_py_sizes_of_axis(array_of(self), i);
@@ -206,7 +203,7 @@ array_chunks(PyObject *self, void *unused)
 }
 
 static PyObject *
-array_numblocks(PyObject *self, void *unused)
+array_numblocks(PyObject *self, void *)
 {
     if (!tsi_py_settle(self)) {
         return NULL;
@@ -214,7 +211,6 @@ array_numblocks(PyObject *self, void *unused)
     const tess_array *array = array_of(self);
     const int ndim = tess_array_shape(array).ndim - hidden_axes(self);
     PyObject *result = PyTuple_New(ndim);
-    (void)unused;
     for (int i = 0; i < ndim && result != NULL; i++) {
         PyObject *count = PyLong_FromLongLong(tess_array_chunk_count(array, i));
         if (count == NULL || PyTuple_SetItem(result, i, count) < 0) {
@@ -225,9 +221,8 @@ array_numblocks(PyObject *self, void *unused)
 }
 
 static PyObject *
-array_dtype_name(PyObject *self, void *unused)
+array_dtype_name(PyObject *self, void *)
 {
-    (void)unused;
     const tess_array *array = array_of(self);
     if (((struct tsi_py_array *)self)->encoded != NULL) {
         return Py_NewRef(((struct tsi_py_array *)self)->encoded);
@@ -237,10 +232,9 @@ array_dtype_name(PyObject *self, void *unused)
 }
 
 static PyObject *
-array_session(PyObject *self, void *unused)
+array_session(PyObject *self, void *)
 {
     struct tsi_py_array *handle = (struct tsi_py_array *)self;
-    (void)unused;
     if (handle->home != NULL && tsi_py_is_called_back()) {
         return (PyObject *)tsi_py_current_session();
     }
@@ -248,41 +242,36 @@ array_session(PyObject *self, void *unused)
 }
 
 static PyObject *
-array_node(PyObject *self, void *unused)
+array_node(PyObject *self, void *)
 {
     const struct tsi_py_array *handle = (struct tsi_py_array *)self;
     PyObject *number = PyLong_FromLongLong(handle->key);
-    (void)unused;
     return handle->encoded != NULL ? Py_BuildValue("NN", number, PyObject_Str(handle->encoded))
                                    : number;
 }
 
 static PyObject *
-array_is_counted(PyObject *self, void *unused)
+array_is_counted(PyObject *self, void *)
 {
-    (void)unused;
     return PyBool_FromLong(is_counted(self));
 }
 
 static PyObject *
-array_is_fortran(PyObject *self, void *unused)
+array_is_fortran(PyObject *self, void *)
 {
-    (void)unused;
     return PyBool_FromLong(((struct tsi_py_array *)self)->is_fortran);
 }
 
 static int
-array_set_fortran(PyObject *self, PyObject *value, void *unused)
+array_set_fortran(PyObject *self, PyObject *value, void *)
 {
-    (void)unused;
     ((struct tsi_py_array *)self)->is_fortran = value == Py_True;
     return 0;
 }
 
 static PyObject *
-array_is_pending(PyObject *self, void *unused)
+array_is_pending(PyObject *self, void *)
 {
-    (void)unused;
     return PyBool_FromLong(((struct tsi_py_array *)self)->is_pending);
 }
 
@@ -364,9 +353,8 @@ answer_size(PyObject *self, void *closure)
 }
 
 static int
-array_set_shape(PyObject *self, PyObject *shape, void *unused)
+array_set_shape(PyObject *self, PyObject *shape, void *)
 {
-    (void)unused;
     if (shape == NULL) {
         PyErr_SetString(PyExc_AttributeError, "the shape of an array cannot be deleted");
         return -1;
@@ -442,11 +430,10 @@ tsi_py_replace(PyObject *x, PyObject *y)
 }
 
 static PyObject *
-replace(PyObject *module, PyObject *args)
+replace(PyObject *, PyObject *args)
 {
     PyObject *x = NULL;
     PyObject *y = NULL;
-    (void)module;
     if (!PyArg_ParseTuple(args, "O!O!:replace", tsi_py_array_type, &x, tsi_py_array_type, &y)) {
         return NULL;
     }
@@ -455,11 +442,10 @@ replace(PyObject *module, PyObject *args)
 }
 
 static PyObject *
-backed(PyObject *module, PyObject *args)
+backed(PyObject *, PyObject *args)
 {
     PyObject *given = NULL;
     PyObject *backing = NULL;
-    (void)module;
     if (!PyArg_ParseTuple(args, "OO:backed", &given, &backing)) {
         return NULL;
     }
@@ -477,11 +463,10 @@ backed(PyObject *module, PyObject *args)
 }
 
 static PyObject *
-alias(PyObject *module, PyObject *args)
+alias(PyObject *, PyObject *args)
 {
     struct tsi_py_array *x = NULL;
     int counts_anew = 0;
-    (void)module;
     if (!PyArg_ParseTuple(args, "O&|p:alias", tsi_py_bare_handle, &x, &counts_anew)) {
         return NULL;
     }
@@ -505,14 +490,13 @@ alias(PyObject *module, PyObject *args)
 }
 
 static PyObject *
-annotated(PyObject *module, PyObject *args)
+annotated(PyObject *, PyObject *args)
 {
     struct tsi_py_array *x = NULL;
     PyObject *encoded = Py_None;
     PyObject *origin = Py_None;
     int hides_axis = 0;
     int is_pending = 0;
-    (void)module;
     if (!PyArg_ParseTuple(args, "O&|OpOp:annotated", tsi_py_any_handle, &x, &encoded, &hides_axis,
                           &origin, &is_pending)) {
         return NULL;
@@ -532,11 +516,10 @@ annotated(PyObject *module, PyObject *args)
 }
 
 static PyObject *
-selection_operands(PyObject *module, PyObject *handle)
+selection_operands(PyObject *, PyObject *handle)
 {
     struct tsi_py_array *x = NULL;
     tess_array *operands[2];
-    (void)module;
     if (tsi_py_bare_handle(handle, &x) && x->is_pending) {
         Py_RETURN_NONE;
     }

@@ -79,12 +79,11 @@ calls_of(const struct handover *handover, bool is_result)
 }
 
 static PyObject *
-take(PyObject *self, PyObject *unused)
+take(PyObject *self, PyObject *)
 {
     const struct handover *handover = (struct handover *)self;
     const struct tsi_handover_calls *calls = calls_of(handover, false);
     struct tsi_handover_memory reference;
-    (void)unused;
     if (calls == NULL) {
         return NULL;
     }
@@ -124,12 +123,11 @@ read_into(PyObject *self, PyObject *out)
 }
 
 static PyObject *
-place(PyObject *self, PyObject *unused)
+place(PyObject *self, PyObject *)
 {
     const struct handover *handover = (struct handover *)self;
     const struct tsi_handover_calls *calls = calls_of(handover, true);
     struct tsi_handover_memory reference;
-    (void)unused;
     if (calls == NULL) {
         return NULL;
     }
@@ -175,9 +173,8 @@ give(PyObject *self, PyObject *object)
 }
 
 static PyObject *
-release(PyObject *self, PyObject *unused)
+release(PyObject *self, PyObject *)
 {
-    (void)unused;
     ((struct handover *)self)->task = NULL;
     Py_RETURN_NONE;
 }

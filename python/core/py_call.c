@@ -57,7 +57,7 @@ wrap(tess_ticket *ticket)
 }
 
 static PyObject *
-call_task(PyObject *module, PyObject *args)
+call_task(PyObject *, PyObject *args)
 {
     struct tsi_py_session *home;
     const char *name;
@@ -66,7 +66,6 @@ call_task(PyObject *module, PyObject *args)
     unsigned long long not_before_ms;
     unsigned long long id = 0;
     tess_value list;
-    (void)module;
     if (!PyArg_ParseTuple(args, "O&sO!(iIIIIK)|K:call_task", tsi_py_home, &home, &name,
                           &PyTuple_Type, &arguments, &options.priority, &options.retries,
                           &options.backoff_ms, &options.backoff_max_ms, &options.time_limit_ms,
@@ -87,7 +86,7 @@ call_task(PyObject *module, PyObject *args)
 }
 
 static PyObject *
-post(PyObject *module, PyObject *args)
+post(PyObject *, PyObject *args)
 {
     struct tsi_py_session *home;
     const char *name;
@@ -96,7 +95,6 @@ post(PyObject *module, PyObject *args)
     char text[TSI_PY_TEXT_MAX] = "";
     tess_value value;
     tess_status status = TESS_EINVAL;
-    (void)module;
     if (!PyArg_ParseTuple(args, "O&sOp:post", tsi_py_home, &home, &name, &object, &publishes)) {
         return NULL;
     }
@@ -113,12 +111,11 @@ post(PyObject *module, PyObject *args)
 }
 
 static PyObject *
-ticket_open(PyObject *module, PyObject *args)
+ticket_open(PyObject *, PyObject *args)
 {
     struct tsi_py_session *home;
     const char *how;
     const char *name;
-    (void)module;
     PyThreadState *state =
         PyArg_ParseTuple(args, "O&ss:ticket_open", tsi_py_home, &home, &how, &name) ? begin(home)
                                                                                     : NULL;
@@ -133,12 +130,11 @@ ticket_open(PyObject *module, PyObject *args)
 }
 
 static PyObject *
-ticket_wait(PyObject *module, PyObject *args)
+ticket_wait(PyObject *, PyObject *args)
 {
     PyObject *capsules;
     long long timeout_ms;
     size_t index = 0;
-    (void)module;
     if (!PyArg_ParseTuple(args, "O!L:ticket_wait", &PyTuple_Type, &capsules, &timeout_ms)) {
         return NULL;
     }
@@ -162,9 +158,8 @@ ticket_wait(PyObject *module, PyObject *args)
 
 // None stands for a ticket that has ended.
 static PyObject *
-tickets_ended(PyObject *module, PyObject *given)
+tickets_ended(PyObject *, PyObject *given)
 {
-    (void)module;
     PyObject *capsules = PySequence_Tuple(given);
     PyObject *places = capsules != NULL ? PyList_New(0) : NULL;
     for (Py_ssize_t i = 0; places != NULL && i < PyTuple_Size(capsules); i++) {
@@ -183,19 +178,17 @@ tickets_ended(PyObject *module, PyObject *given)
 }
 
 static PyObject *
-ticket_status(PyObject *module, PyObject *capsule)
+ticket_status(PyObject *, PyObject *capsule)
 {
     tess_ticket *ticket = ticket_of(capsule);
-    (void)module;
     return ticket != NULL ? PyUnicode_FromString(tess_status_name(tess_ticket_poll(ticket))) : NULL;
 }
 
 static PyObject *
-ticket_outcome(PyObject *module, PyObject *args)
+ticket_outcome(PyObject *, PyObject *args)
 {
     PyObject *capsule;
     PyObject *home;
-    (void)module;
     tess_ticket *ticket =
         PyArg_ParseTuple(args, "OO:ticket_outcome", &capsule, &home) ? ticket_of(capsule) : NULL;
     if (ticket == NULL) {
@@ -209,13 +202,12 @@ ticket_outcome(PyObject *module, PyObject *args)
 }
 
 static PyObject *
-ticket_take(PyObject *module, PyObject *args)
+ticket_take(PyObject *, PyObject *args)
 {
     PyObject *capsule;
     PyObject *home;
     PyObject *otherwise;
     long long timeout_ms;
-    (void)module;
     tess_ticket *ticket =
         PyArg_ParseTuple(args, "OOLO:ticket_take", &capsule, &home, &timeout_ms, &otherwise)
             ? ticket_of(capsule)
@@ -234,10 +226,9 @@ ticket_take(PyObject *module, PyObject *args)
 }
 
 static PyObject *
-ticket_ask(PyObject *module, PyObject *capsule)
+ticket_ask(PyObject *, PyObject *capsule)
 {
     tess_ticket *ticket = ticket_of(capsule);
-    (void)module;
     PyThreadState *state = PyEval_SaveThread();
     const bool runs = tess_ticket_ask(ticket) == TESS_TICKET_RUNNING;
     PyEval_RestoreThread(state);
@@ -245,11 +236,10 @@ ticket_ask(PyObject *module, PyObject *capsule)
 }
 
 static PyObject *
-ticket_detach(PyObject *module, PyObject *capsule)
+ticket_detach(PyObject *, PyObject *capsule)
 {
     tess_ticket *ticket = ticket_of(capsule);
     char id[TESS_DETACHED_ID_BYTES];
-    (void)module;
     PyThreadState *state = PyEval_SaveThread();
     const tess_status status = tess_ticket_detach(ticket, id);
     PyEval_RestoreThread(state);
@@ -260,35 +250,31 @@ ticket_detach(PyObject *module, PyObject *capsule)
 }
 
 static PyObject *
-ticket_disown(PyObject *module, PyObject *capsule)
+ticket_disown(PyObject *, PyObject *capsule)
 {
-    (void)module;
     tess_ticket_disown(ticket_of(capsule));
     return PyErr_Occurred() == NULL ? Py_NewRef(Py_None) : NULL;
 }
 
 static PyObject *
-ticket_cancel(PyObject *module, PyObject *capsule)
+ticket_cancel(PyObject *, PyObject *capsule)
 {
-    (void)module;
     tess_ticket_cancel(ticket_of(capsule));
     return PyErr_Occurred() == NULL ? Py_NewRef(Py_None) : NULL;
 }
 
 static PyObject *
-ticket_revoke(PyObject *module, PyObject *capsule)
+ticket_revoke(PyObject *, PyObject *capsule)
 {
-    (void)module;
     tess_ticket_revoke(ticket_of(capsule));
     return PyErr_Occurred() == NULL ? Py_NewRef(Py_None) : NULL;
 }
 
 static PyObject *
-ticket_terminate(PyObject *module, PyObject *args)
+ticket_terminate(PyObject *, PyObject *args)
 {
     PyObject *capsule;
     unsigned grace_ms;
-    (void)module;
     if (PyArg_ParseTuple(args, "OI:ticket_terminate", &capsule, &grace_ms)) {
         tess_ticket_terminate(ticket_of(capsule), grace_ms);
     }
@@ -315,32 +301,28 @@ send_value(PyObject *args, tess_status (*send)(tess_ticket *, tess_value))
 }
 
 static PyObject *
-ticket_report(PyObject *module, PyObject *args)
+ticket_report(PyObject *, PyObject *args)
 {
-    (void)module;
     return send_value(args, tess_ticket_report);
 }
 
 static PyObject *
-ticket_replace(PyObject *module, PyObject *args)
+ticket_replace(PyObject *, PyObject *args)
 {
-    (void)module;
     return send_value(args, tess_ticket_replace);
 }
 
 static PyObject *
-ticket_id(PyObject *module, PyObject *capsule)
+ticket_id(PyObject *, PyObject *capsule)
 {
     const tess_ticket *ticket = ticket_of(capsule);
-    (void)module;
     return ticket != NULL ? PyLong_FromLongLong(tess_ticket_value(ticket).integer) : NULL;
 }
 
 static PyObject *
-ticket_progress(PyObject *module, PyObject *capsule)
+ticket_progress(PyObject *, PyObject *capsule)
 {
     tess_ticket *ticket = ticket_of(capsule);
-    (void)module;
     PyThreadState *state = PyEval_SaveThread();
     const tess_value *value = tess_ticket_progress(ticket);
     PyEval_RestoreThread(state);
@@ -348,25 +330,21 @@ ticket_progress(PyObject *module, PyObject *capsule)
 }
 
 static PyObject *
-ticket_forget(PyObject *module, PyObject *capsule)
+ticket_forget(PyObject *, PyObject *capsule)
 {
-    (void)module;
     tess_ticket_forget(ticket_of(capsule));
     return PyErr_Occurred() == NULL ? Py_NewRef(Py_None) : NULL;
 }
 
 static PyObject *
-read_clock(PyObject *module, PyObject *unused)
+read_clock(PyObject *, PyObject *)
 {
-    (void)module;
-    (void)unused;
     return PyFloat_FromDouble((double)tsi_clock_ns() / (double)TSI_SECOND);
 }
 
 static PyObject *
-attend(PyObject *module, PyObject *begins)
+attend(PyObject *, PyObject *begins)
 {
-    (void)module;
     if (begins == Py_True) {
         tsi_clock_attend();
     } else {

@@ -35,8 +35,8 @@ struct call {
     _Atomic uint64_t spared_until_ns; // it is not interrupted before
 };
 
-static _Thread_local struct call own;
-static _Thread_local const atomic_bool *own_may_finish;
+static thread_local struct call own;
+static thread_local const atomic_bool *own_may_finish;
 static pthread_mutex_t lock = PTHREAD_MUTEX_INITIALIZER;
 static LIST_HEAD(, call) running;
 
@@ -54,9 +54,8 @@ static atomic_bool is_probing;
 static _Atomic uint64_t answered_ns;
 
 static void *
-probe(void *unused)
+probe(void *)
 {
-    (void)unused;
     PyGILState_Release(PyGILState_Ensure());
     answered_ns = tsi_clock_ns();
     is_probing = false;
@@ -233,9 +232,8 @@ required_request(void)
 }
 
 static PyObject *
-share_turns(PyObject *module, PyObject *args)
+share_turns(PyObject *, PyObject *args)
 {
-    (void)module;
     if (!PyArg_ParseTuple(args, "i:share_turns", &turns)) {
         return NULL;
     }
@@ -245,10 +243,9 @@ share_turns(PyObject *module, PyObject *args)
 }
 
 static PyObject *
-begin_call(PyObject *module, PyObject *needs_turn)
+begin_call(PyObject *, PyObject *needs_turn)
 {
     tess_request *request = required_request();
-    (void)module;
     if (request == NULL) {
         return NULL;
     }
@@ -266,20 +263,17 @@ begin_call(PyObject *module, PyObject *needs_turn)
 }
 
 static PyObject *
-secede(PyObject *module, PyObject *unused)
+secede(PyObject *, PyObject *)
 {
-    (void)module;
-    (void)unused;
     give_up_turn(TURN_NONE);
     Py_RETURN_NONE;
 }
 
 static PyObject *
-postpone(PyObject *module, PyObject *args)
+postpone(PyObject *, PyObject *args)
 {
     tess_request *request = required_request();
     unsigned pause_ms;
-    (void)module;
     if (request == NULL || !PyArg_ParseTuple(args, "I:postpone", &pause_ms)) {
         return NULL;
     }
@@ -300,11 +294,10 @@ must_stop(const void *context)
 }
 
 static PyObject *
-call_interruptibly(PyObject *module, PyObject *function)
+call_interruptibly(PyObject *, PyObject *function)
 {
     struct tsi_py_interruptible interruptible;
     const tess_request *request = required_request();
-    (void)module;
     if (request == NULL) {
         return NULL;
     }
@@ -316,12 +309,11 @@ call_interruptibly(PyObject *module, PyObject *function)
 }
 
 static PyObject *
-hold_object(PyObject *module, PyObject *args)
+hold_object(PyObject *, PyObject *args)
 {
     tess_request *request = required_request();
     long long token;
     unsigned long long bytes;
-    (void)module;
     if (request == NULL || !PyArg_ParseTuple(args, "LK:hold_object", &token, &bytes)) {
         return NULL;
     }
@@ -330,11 +322,9 @@ hold_object(PyObject *module, PyObject *args)
 }
 
 static PyObject *
-released_objects(PyObject *module, PyObject *unused)
+released_objects(PyObject *, PyObject *)
 {
     uint64_t tokens[RELEASED_MAX];
-    (void)module;
-    (void)unused;
     PyThreadState *state = PyEval_SaveThread();
     const size_t count = library != NULL ? library->await_released(tokens, RELEASED_MAX) : 0;
     PyEval_RestoreThread(state);

@@ -159,12 +159,11 @@ compute_job(struct job *job)
 }
 
 static PyObject *
-compute(PyObject *module, PyObject *args)
+compute(PyObject *, PyObject *args)
 {
     struct job job = {.progress = Py_None};
     PyObject *arrays = NULL;
     PyObject *outs = NULL;
-    (void)module;
     if (!PyArg_ParseTuple(args, "O&O!O!O:compute", tsi_py_home, &job.home, &PyTuple_Type, &arrays,
                           &PyTuple_Type, &outs, &job.progress)) {
         return NULL;
@@ -251,12 +250,11 @@ persist_handles(struct tsi_py_session *home, struct tsi_py_array *const *handles
 }
 
 static PyObject *
-persist(PyObject *module, PyObject *args)
+persist(PyObject *, PyObject *args)
 {
     struct tsi_py_session *home = NULL;
     PyObject *tuple = NULL;
     PyObject *progress = NULL;
-    (void)module;
     if (!PyArg_ParseTuple(args, "O&O!O:persist", tsi_py_home, &home, &PyTuple_Type, &tuple,
                           &progress)) {
         return NULL;
@@ -281,19 +279,15 @@ persist(PyObject *module, PyObject *args)
 }
 
 static PyObject *
-begin_dry_run(PyObject *module, PyObject *unused)
+begin_dry_run(PyObject *, PyObject *)
 {
-    (void)module;
-    (void)unused;
     tess_dry_run_begin();
     Py_RETURN_NONE;
 }
 
 static PyObject *
-end_dry_run(PyObject *module, PyObject *unused)
+end_dry_run(PyObject *, PyObject *)
 {
-    (void)module;
-    (void)unused;
     return PyBool_FromLong(tess_dry_run_end());
 }
 

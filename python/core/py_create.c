@@ -41,12 +41,11 @@ fits(PyObject *whole, tess_dtype dtype)
 }
 
 static PyObject *
-full(PyObject *module, PyObject *args)
+full(PyObject *, PyObject *args)
 {
     struct source s;
     PyObject *value = NULL;
     int overflow = 0;
-    (void)module;
     if (!PyArg_ParseTuple(args, "O&O&O&O&O:full", tsi_py_home, &s.home, tsi_py_shape, &s.shape,
                           tsi_py_chunks, &s.chunks, tsi_py_dtype, &s.dtype, &value)) {
         return NULL;
@@ -117,13 +116,12 @@ fit_first(PyObject *start, PyObject *stop, PyObject *step, tess_dtype dtype)
 }
 
 static PyObject *
-arange(PyObject *module, PyObject *args)
+arange(PyObject *, PyObject *args)
 {
     struct source s;
     tess_number start;
     tess_number stop;
     tess_number step;
-    (void)module;
     if (!PyArg_ParseTuple(args, "O&O&O&O&O&O&:arange", tsi_py_home, &s.home, tsi_py_number, &start,
                           tsi_py_number, &stop, tsi_py_number, &step, tsi_py_chunks, &s.chunks,
                           tsi_py_dtype, &s.dtype)) {
@@ -139,14 +137,13 @@ arange(PyObject *module, PyObject *args)
 }
 
 static PyObject *
-choose_chunks(PyObject *module, PyObject *args)
+choose_chunks(PyObject *, PyObject *args)
 {
     tess_shape shape;
     tess_chunks chunks;
     tess_shape previous;
     Py_ssize_t element_bytes = 0;
     long long limit_bytes = 0;
-    (void)module;
     if (!PyArg_ParseTuple(args, "O&O&nLO&:choose_chunks", tsi_py_shape, &shape, tsi_py_chunks,
                           &chunks, &element_bytes, &limit_bytes, tsi_py_shape, &previous)) {
         return NULL;

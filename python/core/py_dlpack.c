@@ -52,9 +52,8 @@ new_capsule(void *tensor, bool is_versioned)
 }
 
 static PyObject *
-take_tensor(PyObject *module, PyObject *capsule)
+take_tensor(PyObject *, PyObject *capsule)
 {
-    (void)module;
     bool is_versioned = false;
     void *tensor = find_tensor(capsule, &is_versioned);
     if (tensor == NULL) {
@@ -87,9 +86,8 @@ release_object(void *object)
 }
 
 static PyObject *
-make_tensor(PyObject *module, PyObject *args)
+make_tensor(PyObject *, PyObject *args)
 {
-    (void)module;
     PyObject *array = NULL;
     struct tsi_tensor_view view = {0};
     int is_versioned = 0;

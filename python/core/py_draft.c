@@ -37,13 +37,12 @@ add_extent(void *context, uint64_t offset, uint64_t bytes)
 }
 
 static PyObject *
-dataset_extents(PyObject *module, PyObject *args)
+dataset_extents(PyObject *, PyObject *args)
 {
     struct tsi_py_session *home = NULL;
     tess_dataset *dataset = NULL;
     const char *name = NULL;
     struct extents extents = {0};
-    (void)module;
     if (!PyArg_ParseTuple(args, "O&O&y:dataset_extents", tsi_py_home, &home, tsi_py_dataset,
                           &dataset, &name) ||
         !tsi_py_enter(home)) {
@@ -62,12 +61,11 @@ dataset_extents(PyObject *module, PyObject *args)
 }
 
 static PyObject *
-publish_file(PyObject *module, PyObject *args)
+publish_file(PyObject *, PyObject *args)
 {
     struct tsi_publication publication = {.directory = AT_FDCWD, .keeps_record = true};
     struct tsi_error error;
     int is_durable = 0;
-    (void)module;
     if (!PyArg_ParseTuple(args, "yyp:publish_file", &publication.temporary, &publication.name,
                           &is_durable)) {
         return NULL;
@@ -81,12 +79,11 @@ publish_file(PyObject *module, PyObject *args)
 
 // Takes a descriptor, or a path as bytes.
 static PyObject *
-file_version(PyObject *module, PyObject *file)
+file_version(PyObject *, PyObject *file)
 {
     int descriptor = -1;
     const char *path = NULL;
     struct stat info;
-    (void)module;
     if (!(PyLong_Check(file) ? PyArg_Parse(file, "i", &descriptor)
                              : PyArg_Parse(file, "y", &path))) {
         return NULL;
@@ -104,10 +101,9 @@ file_version(PyObject *module, PyObject *file)
 }
 
 static PyObject *
-file_has_writer(PyObject *module, PyObject *file)
+file_has_writer(PyObject *, PyObject *file)
 {
     const char *path = NULL;
-    (void)module;
     if (!PyArg_Parse(file, "y", &path)) {
         return NULL;
     }

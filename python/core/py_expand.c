@@ -59,10 +59,9 @@ call_parts(PyObject *self, PyObject *handle)
 
 // This relies on that lock too.
 static PyObject *
-cluster_status(PyObject *self, PyObject *unused)
+cluster_status(PyObject *self, PyObject *)
 {
     const char *json = NULL;
-    (void)unused;
     PyThreadState *state = PyEval_SaveThread();
     const tess_status status =
         tess_session_cluster(((struct tsi_py_session *)self)->session, &json);

@@ -38,13 +38,12 @@ remove_fence(const char *path, uint64_t number, struct tsi_error *error)
 }
 
 static PyObject *
-fence_set(PyObject *module, PyObject *args)
+fence_set(PyObject *, PyObject *args)
 {
     const char *path = NULL;
     unsigned long long number = 0;
     int is_open = 0;
     struct tsi_error error;
-    (void)module;
     if (!PyArg_ParseTuple(args, "yKp:fence_set", &path, &number, &is_open)) {
         return NULL;
     }
@@ -55,7 +54,7 @@ fence_set(PyObject *module, PyObject *args)
 }
 
 static PyObject *
-fence_put(PyObject *module, PyObject *args)
+fence_put(PyObject *, PyObject *args)
 {
     struct tsi_location location = {.backend = TSI_BACKEND_DIRECTORY};
     struct tsi_objects objects = {.location = &location, .prefix = ""};
@@ -63,7 +62,6 @@ fence_put(PyObject *module, PyObject *args)
     const char *key = NULL;
     Py_buffer view;
     struct tsi_error error;
-    (void)module;
     if (!PyArg_ParseTuple(args, "yKyz*:fence_put", &location.path, &number, &key, &view)) {
         return NULL;
     }

@@ -20,12 +20,11 @@ close_files(PyObject *capsule)
 }
 
 static PyObject *
-files_open(PyObject *module, PyObject *args)
+files_open(PyObject *, PyObject *args)
 {
     struct tsi_py_session *home = NULL;
     PyObject *tuple = NULL;
     const char *group = NULL;
-    (void)module;
     if (!PyArg_ParseTuple(args, "O&O!y:files_open", tsi_py_home, &home, &PyTuple_Type, &tuple,
                           &group)) {
         return NULL;
@@ -66,12 +65,11 @@ key_of(const tess_entry *entry, PyObject *known)
 }
 
 static PyObject *
-files_entries(PyObject *module, PyObject *args)
+files_entries(PyObject *, PyObject *args)
 {
     tess_files *files = NULL;
     long long index = 0;
     PyObject *known = NULL;
-    (void)module;
     if (!PyArg_ParseTuple(args, "O&LO!:files_entries", convert_files, &files, &index, &PyDict_Type,
                           &known)) {
         return NULL;
@@ -114,13 +112,12 @@ convert_part(PyObject *object, void *out)
 }
 
 static PyObject *
-files_array(PyObject *module, PyObject *args)
+files_array(PyObject *, PyObject *args)
 {
     struct tsi_py_session *home = NULL;
     tess_files *files = NULL;
     tess_files_part part;
     tess_chunks chunks;
-    (void)module;
     if (!PyArg_ParseTuple(args, "O&O&O&O&:files_array", tsi_py_home, &home, convert_files, &files,
                           convert_part, &part, tsi_py_chunks, &chunks) ||
         !tsi_py_enter(home)) {
@@ -130,13 +127,12 @@ files_array(PyObject *module, PyObject *args)
 }
 
 static PyObject *
-files_read(PyObject *module, PyObject *args)
+files_read(PyObject *, PyObject *args)
 {
     struct tsi_py_session *home = NULL;
     tess_files *files = NULL;
     tess_files_part part;
     Py_buffer out;
-    (void)module;
     if (!PyArg_ParseTuple(args, "O&O&O&w*:files_read", tsi_py_home, &home, convert_files, &files,
                           convert_part, &part, &out)) {
         return NULL;

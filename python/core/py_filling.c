@@ -24,12 +24,11 @@ free_filling(PyObject *capsule)
 }
 
 static PyObject *
-filling_open(PyObject *module, PyObject *args)
+filling_open(PyObject *, PyObject *args)
 {
     struct tsi_py_session *home = NULL;
     const char *path = NULL;
     tess_filling *filling = NULL;
-    (void)module;
     if (!PyArg_ParseTuple(args, "O&y:filling_open", tsi_py_home, &home, &path) ||
         !tsi_py_enter(home)) {
         return NULL;
@@ -46,14 +45,13 @@ filling_open(PyObject *module, PyObject *args)
 }
 
 static PyObject *
-filling_add(PyObject *module, PyObject *args)
+filling_add(PyObject *, PyObject *args)
 {
     struct tsi_py_session *home = NULL;
     tess_filling *filling = NULL;
     const char *name = NULL;
     struct tsi_py_array *x = NULL;
     tess_sink *sink = NULL;
-    (void)module;
     if (!PyArg_ParseTuple(args, "O&O&sO&:filling_add", tsi_py_home, &home, convert_filling,
                           &filling, &name, tsi_py_handle, &x) ||
         !tsi_py_join_in(home, &x, 1)) {
@@ -68,11 +66,10 @@ filling_add(PyObject *module, PyObject *args)
 }
 
 static PyObject *
-filling_commit(PyObject *module, PyObject *args)
+filling_commit(PyObject *, PyObject *args)
 {
     struct tsi_py_session *home = NULL;
     tess_filling *filling = NULL;
-    (void)module;
     if (!PyArg_ParseTuple(args, "O&O&:filling_commit", tsi_py_home, &home, convert_filling,
                           &filling) ||
         !tsi_py_enter(home)) {

@@ -18,9 +18,9 @@
 #include <pthread.h>
 #include <stdatomic.h>
 
-static _Thread_local int calls_back; // that are under way
-static _Thread_local tess_task *own_task;
-static _Thread_local bool is_helper; // a function on chunks may be waiting for this thread
+static thread_local int calls_back; // that are under way
+static thread_local tess_task *own_task;
+static thread_local bool is_helper; // a function on chunks may be waiting for this thread
 static atomic_int tasks_running;
 
 bool
@@ -73,9 +73,8 @@ __attribute__((weak)) int at_thread_exit(void (*run)(void *), void *argument,
 // Python must not keep the state of a thread that has ended. Without the GIL, a later thread may
 // get the same identity, and the objects that it creates would wait for the dead one to free them.
 static void
-drop_thread_state(void *unused)
+drop_thread_state(void *)
 {
-    (void)unused;
     if (Py_IsInitialized()) {
         (void)PyGILState_Ensure();
         PyGILState_Release(PyGILState_LOCKED);
@@ -236,9 +235,8 @@ tsi_py_watch(void *user, const tess_progress *progress)
 }
 
 static PyObject *
-run_called_back(PyObject *module, PyObject *function)
+run_called_back(PyObject *, PyObject *function)
 {
-    (void)module;
     calls_back++;
     PyObject *result = PyObject_CallNoArgs(function);
     calls_back--;
@@ -246,30 +244,25 @@ run_called_back(PyObject *module, PyObject *function)
 }
 
 static PyObject *
-set_helper(PyObject *module, PyObject *value)
+set_helper(PyObject *, PyObject *value)
 {
-    (void)module;
     const bool before = is_helper;
     is_helper = value == Py_True;
     return PyBool_FromLong(before);
 }
 
 static PyObject *
-is_cancelled(PyObject *module, PyObject *unused)
+is_cancelled(PyObject *, PyObject *)
 {
-    (void)module;
-    (void)unused;
     return PyBool_FromLong(own_task != NULL && own_task->is_cancelled(own_task));
 }
 
 // Python's exit ends other threads wherever they are, and the locks that they hold stay taken.
 static PyObject *
-await_functions(PyObject *module, PyObject *unused)
+await_functions(PyObject *, PyObject *)
 {
     const uint64_t until_ns = tsi_clock_ns() + 3 * TSI_SECOND;
     PyThreadState *state = PyEval_SaveThread();
-    (void)module;
-    (void)unused;
     do {
         (void)poll(NULL, 0, 1);
     } while (tasks_running > 0 && tsi_clock_ns() < until_ns);

@@ -187,9 +187,8 @@ look(void)
 }
 
 static void *
-watch(void *unused)
+watch(void *)
 {
-    (void)unused;
     do {
         poll(NULL, 0, LOOK_MS);
     } while (look());

@@ -9,7 +9,7 @@
 
 PyObject *tsi_py_current; // calls back for the current session
 
-static _Thread_local const struct tsi_py_session *last_joined;
+static thread_local const struct tsi_py_session *last_joined;
 
 const struct tsi_py_array *
 tsi_py_find_in(const struct tsi_py_array *handle, const struct tsi_py_session *home)

@@ -93,14 +93,13 @@ tsi_py_lend_bytes(tess_session *session, PyObject *object)
 }
 
 static PyObject *
-from_buffer(PyObject *module, PyObject *args)
+from_buffer(PyObject *, PyObject *args)
 {
     struct tsi_py_session *home = NULL;
     PyObject *object = NULL;
     tess_dtype dtype = TESS_NONE;
     tess_chunks chunks;
     int is_constant = 0;
-    (void)module;
     if (!PyArg_ParseTuple(args, "O&OO&O&|p:from_buffer", tsi_py_home, &home, &object, tsi_py_dtype,
                           &dtype, tsi_py_chunks, &chunks, &is_constant)) {
         return NULL;
@@ -207,12 +206,11 @@ list_of(struct lenders *found, bool is_good)
 }
 
 static PyObject *
-lenders(PyObject *module, PyObject *args)
+lenders(PyObject *, PyObject *args)
 {
     struct tsi_py_session *home = NULL;
     struct lenders found = {0};
     PyObject *arrays = NULL;
-    (void)module;
     if (!PyArg_ParseTuple(args, "O&O!:lenders", tsi_py_home, &home, &PyTuple_Type, &arrays)) {
         return NULL;
     }
@@ -331,11 +329,10 @@ find_steps(struct tsi_py_array *x, struct steps *found)
 }
 
 static PyObject *
-steps(PyObject *module, PyObject *args)
+steps(PyObject *, PyObject *args)
 {
     struct tsi_py_array *x = NULL;
     struct steps found = {0};
-    (void)module;
     if (!PyArg_ParseTuple(args, "O&O!O!:steps", tsi_py_bare_handle, &x, &PyDict_Type, &found.known,
                           &PyDict_Type, &found.pruned) ||
         !find_steps(x, &found)) {
@@ -356,12 +353,11 @@ add_version(void *context, void *user, uint64_t version)
 }
 
 static PyObject *
-cut_functions(PyObject *module, PyObject *args)
+cut_functions(PyObject *, PyObject *args)
 {
     struct tsi_py_session *home = NULL;
     struct steps found = {0};
     PyObject *tuple = NULL;
-    (void)module;
     if (!PyArg_ParseTuple(args, "O&O!:cut_functions", tsi_py_home, &home, &PyTuple_Type, &tuple)) {
         return NULL;
     }
@@ -383,10 +379,9 @@ cut_functions(PyObject *module, PyObject *args)
 }
 
 static PyObject *
-is_cached(PyObject *module, PyObject *handle)
+is_cached(PyObject *, PyObject *handle)
 {
     struct tsi_py_array *x = NULL;
-    (void)module;
     if (!tsi_py_bare_handle(handle, &x)) {
         return NULL;
     }
@@ -409,31 +404,27 @@ ask(bool (*question)(tess_array *x), PyObject *handle)
 }
 
 static PyObject *
-is_in_loop(PyObject *module, PyObject *handle)
+is_in_loop(PyObject *, PyObject *handle)
 {
-    (void)module;
     return ask(tess_array_is_in_loop, handle);
 }
 
 static PyObject *
-reads_memory(PyObject *module, PyObject *handle)
+reads_memory(PyObject *, PyObject *handle)
 {
-    (void)module;
     return ask(tess_array_reads_memory, handle);
 }
 
 static PyObject *
-is_current(PyObject *module, PyObject *handle)
+is_current(PyObject *, PyObject *handle)
 {
-    (void)module;
     return ask(tess_array_is_current, handle);
 }
 
 static PyObject *
-watch_sources(PyObject *module, PyObject *args)
+watch_sources(PyObject *, PyObject *args)
 {
     struct tsi_py_array *both[2] = {NULL};
-    (void)module;
     if (!PyArg_ParseTuple(args, "O&O&:watch_sources", tsi_py_bare_handle, &both[0],
                           tsi_py_bare_handle, &both[1])) {
         return NULL;

@@ -8,12 +8,11 @@
 PyTypeObject *tsi_py_result_type;
 
 static PyObject *
-setup(PyObject *module, PyObject *args)
+setup(PyObject *, PyObject *args)
 {
     PyObject *type = NULL;
     PyObject *current = NULL;
     PyObject *folder = NULL;
-    (void)module;
     if (!PyArg_ParseTuple(args, "OOU:setup", &type, &current, &folder)) {
         return NULL;
     }

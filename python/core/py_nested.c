@@ -17,7 +17,7 @@
 #include "python/core/py_calls.h"
 
 // The pause that this thread has taken. Its own waits in that session must not end or begin one.
-static _Thread_local PyThread_type_lock taken_pause;
+static thread_local PyThread_type_lock taken_pause;
 
 void
 tsi_py_pause(const struct tsi_py_session *home, bool is_paused)
@@ -224,14 +224,13 @@ show_chunk(tess_pinned_chunk *pinned, PyObject *function)
 }
 
 static PyObject *
-read_chunk(PyObject *module, PyObject *args)
+read_chunk(PyObject *, PyObject *args)
 {
     struct tsi_py_array *x = NULL;
     long long chunk = 0;
     PyObject *function = NULL;
     tess_pinned_chunk pinned = {0};
     PyThread_type_lock visit = NULL;
-    (void)module;
     if (!PyArg_ParseTuple(args, "O&LO:read_chunk", tsi_py_handle, &x, &chunk, &function) ||
         (visit = tsi_py_visit(x->home)) == NULL) {
         return NULL;
@@ -248,12 +247,11 @@ read_chunk(PyObject *module, PyObject *args)
 }
 
 static PyObject *
-fetch_persisted(PyObject *module, PyObject *args)
+fetch_persisted(PyObject *, PyObject *args)
 {
     char text[TSI_PY_TEXT_MAX];
     struct tsi_py_array *x = NULL;
     Py_buffer out;
-    (void)module;
     if (!PyArg_ParseTuple(args, "O&w*:fetch_persisted", tsi_py_handle, &x, &out)) {
         return NULL;
     }

@@ -96,12 +96,11 @@ describe_header(const struct tsi_netcdf3_header *header, PyObject *file)
 }
 
 static PyObject *
-netcdf3_header(PyObject *module, PyObject *file)
+netcdf3_header(PyObject *, PyObject *file)
 {
     const struct tsi_netcdf3_source source = {read_file, file, SIZE_MAX};
     struct tsi_netcdf3_header header = {0};
     PyObject *made = NULL;
-    (void)module;
     const tess_status status = tsi_netcdf3_header_parse(&header, &source, NULL);
     if (status == TESS_OK) {
         made = describe_header(&header, file);

@@ -251,13 +251,12 @@ tsi_py_operation_apply(int row, const struct tsi_py_operand *operands, tess_sess
 }
 
 static PyObject *
-map(PyObject *module, PyObject *const *args, Py_ssize_t count)
+map(PyObject *, PyObject *const *args, Py_ssize_t count)
 {
     struct tsi_py_operand operands[TSI_PY_OPERANDS_MAX];
     struct tsi_py_array *arrays[TSI_PY_OPERANDS_MAX];
     int array_count = 0;
     const long index = count > 0 ? PyLong_AsLong(args[0]) : -1;
-    (void)module;
     if (index < 0 || index >= OPERATION_COUNT || count != operations[index].arity + 1) {
         PyErr_SetString(PyExc_TypeError, "map: no such operation, or another number of operands");
         return NULL;
@@ -312,14 +311,13 @@ tsi_py_reduction_apply(int row, tess_array *x, tess_axes axes, double ddof)
 }
 
 static PyObject *
-reduce(PyObject *module, PyObject *args)
+reduce(PyObject *, PyObject *args)
 {
     int index = 0;
     struct tsi_py_array *x = NULL;
     tess_axes axes = TESS_AXES_ALL;
     int keepdims = 0;
     double ddof = 0.0;
-    (void)module;
     if (!PyArg_ParseTuple(args, "iO!O&p|d:reduce", &index, tsi_py_array_type, &x, convert_axes,
                           &axes, &keepdims, &ddof)) {
         return NULL;

@@ -71,10 +71,9 @@ operator_call(PyObject *object, PyObject *args, PyObject *keywords)
 }
 
 static PyObject *
-operator_get(PyObject *object, PyObject *instance, PyObject *owner)
+operator_get(PyObject *object, PyObject *instance, PyObject *)
 {
     PyObject *method = ((struct py_operator *)object)->references[METHOD];
-    (void)owner;
     return instance == NULL ? Py_NewRef(method)
                             : PyObject_CallMethod(method, "__get__", "(O)", instance);
 }

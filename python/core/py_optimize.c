@@ -9,7 +9,7 @@
 #include "python/core/py.h"
 
 // Names with a space after each; "* " stands for all passes.
-static _Thread_local char disabled[TSI_PY_TEXT_MAX];
+static thread_local char disabled[TSI_PY_TEXT_MAX];
 static bool forbids_cuts;
 
 tess_status
@@ -51,12 +51,11 @@ check_names(struct tsi_py_session *home)
 }
 
 static PyObject *
-disable_passes(PyObject *module, PyObject *args)
+disable_passes(PyObject *, PyObject *args)
 {
     struct tsi_py_session *home = NULL;
     const char *names = NULL;
     char before[sizeof disabled];
-    (void)module;
     if (!PyArg_ParseTuple(args, "O&s:disable_passes", tsi_py_home, &home, &names)) {
         return NULL;
     }
@@ -74,9 +73,8 @@ disable_passes(PyObject *module, PyObject *args)
 }
 
 static PyObject *
-allow_cuts(PyObject *module, PyObject *allowed)
+allow_cuts(PyObject *, PyObject *allowed)
 {
-    (void)module;
     forbids_cuts = allowed != Py_True;
     Py_RETURN_NONE;
 }

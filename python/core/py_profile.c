@@ -57,24 +57,20 @@ ask(PyObject *session, tess_status (*write_answer)(tess_session *session, FILE *
 }
 
 static PyObject *
-profile(PyObject *module, PyObject *session)
+profile(PyObject *, PyObject *session)
 {
-    (void)module;
     return ask(session, write_profile);
 }
 
 static PyObject *
-cluster(PyObject *module, PyObject *session)
+cluster(PyObject *, PyObject *session)
 {
-    (void)module;
     return ask(session, write_cluster);
 }
 
 static PyObject *
-busy_seconds(PyObject *module, PyObject *unused)
+busy_seconds(PyObject *, PyObject *)
 {
-    (void)module;
-    (void)unused;
     return PyFloat_FromDouble((double)tess_busy_ns() / 1e9);
 }
 

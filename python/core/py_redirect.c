@@ -63,10 +63,9 @@ page_of(uintptr_t address)
 }
 
 static int
-describe_library(struct dl_phdr_info *info, size_t size, void *context)
+describe_library(struct dl_phdr_info *info, size_t, void *context)
 {
     struct library *library = context;
-    (void)size;
     library->removal_count = info->dlpi_subs;
     if (library->skipped-- > 0) {
         return 0;

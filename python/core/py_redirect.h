@@ -5,8 +5,6 @@
 #ifndef TSI_PY_REDIRECT_H
 #define TSI_PY_REDIRECT_H
 
-#include <stdbool.h>
-
 struct tsi_py_redirection {
     const char *name; // NULL ends a table
     void *function;

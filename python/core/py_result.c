@@ -18,6 +18,7 @@
 
 #include <pthread.h>
 #include <stdatomic.h>
+#include <stdckdint.h>
 #include <stdlib.h>
 #include <sys/mman.h>
 #include <sys/resource.h>
@@ -39,7 +40,7 @@ enum { LAZY_BYTES_MIN = 32 << 20 };
 
 // Precedes the elements of every array, and keeps the alignment of malloc().
 struct header {
-    _Alignas(max_align_t) size_t block_bytes; // 0: the array is on the heap
+    alignas(max_align_t) size_t block_bytes; // 0: the array is on the heap
     size_t size;
     atomic_int references; // to a block
     int node;              // as in struct block
@@ -54,7 +55,7 @@ enum { KEPT_MIN = 8, KEPT_PER_THREAD = 4, KEPT_MAX = KEPT_PER_THREAD * TSI_THREA
 // Further blocks are kept within this size. A compute frees as much at once when it drops its log
 // of first results (_graph/reuse/result_log.py), and the next compute needs that memory again.
 enum { KEPT_BYTES_MIN = 160 << 20 };
-_Static_assert(KEPT_BYTES_MIN / BLOCK_BYTES_MIN < KEPT_MAX, "the list has room for them");
+static_assert(KEPT_BYTES_MIN / BLOCK_BYTES_MIN < KEPT_MAX, "the list has room for them");
 
 // The indices of PyDataMem_SetHandler and PyDataMem_DefaultHandler in NumPy's table.
 enum { SET_HANDLER = 304, DEFAULT_HANDLER = 306 };
@@ -157,7 +158,7 @@ kept_bytes_max(void)
 static void
 count_user(void)
 {
-    static _Thread_local uint64_t counted_period;
+    static thread_local uint64_t counted_period;
     users += counted_period != period ? 1 : 0;
     counted_period = period;
 }
@@ -265,9 +266,8 @@ on_heap(struct header *header, size_t size)
 }
 
 static void *
-allocate(void *context, size_t size)
+allocate(void *, size_t size)
 {
-    (void)context;
     if (size < BLOCK_BYTES_MIN) {
         return on_heap(malloc(sizeof(struct header) + size), size);
     }
@@ -275,11 +275,10 @@ allocate(void *context, size_t size)
 }
 
 static void *
-allocate_zeros(void *context, size_t count, size_t item_bytes)
+allocate_zeros(void *, size_t count, size_t item_bytes)
 {
     size_t size = 0;
-    (void)context;
-    if (__builtin_mul_overflow(count, item_bytes, &size) || size > SIZE_MAX / 2) {
+    if (ckd_mul(&size, count, item_bytes) || size > SIZE_MAX / 2) {
         return NULL;
     }
     return size < BLOCK_BYTES_MIN ? on_heap(calloc(1, sizeof(struct header) + size), size)
@@ -343,10 +342,8 @@ tsi_py_result_share(void *data, size_t bytes, struct tsi_handover_memory *memory
 }
 
 static void
-release(void *context, void *data, size_t size)
+release(void *, void *data, size_t)
 {
-    (void)context;
-    (void)size;
     if (data == NULL) {
         return;
     }
@@ -360,7 +357,7 @@ release(void *context, void *data, size_t size)
 // An array that is resized is often resized again, so it goes to the heap, which can do that
 // without a copy.
 static void *
-reallocate(void *context, void *data, size_t size)
+reallocate(void *, void *data, size_t size)
 {
     if (size > SIZE_MAX / 2) {
         return NULL;
@@ -375,7 +372,6 @@ reallocate(void *context, void *data, size_t size)
         memcpy(moved, data, size < old->size ? size : old->size);
         munmap((char *)data - HEADER_BYTES, old->block_bytes);
     }
-    (void)context;
     return moved;
 }
 
@@ -435,12 +431,11 @@ restore_handler(void **numpy_api, PyObject *capsule)
 }
 
 static PyObject *
-call_reusing_memory(PyObject *module, PyObject *args)
+call_reusing_memory(PyObject *, PyObject *args)
 {
     PyObject *table = NULL;
     PyObject *function = NULL;
     PyObject *arguments = NULL;
-    (void)module;
     if (!PyArg_ParseTuple(args, "OOO!:call_reusing_memory", &table, &function, &PyTuple_Type,
                           &arguments)) {
         return NULL;

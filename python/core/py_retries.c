@@ -13,8 +13,8 @@
 #include <stdatomic.h>
 
 // A task that runs on this thread computes in another session, and must not inherit the number.
-static _Thread_local const void *own_home;
-static _Thread_local int own_retries;
+static thread_local const void *own_home;
+static thread_local int own_retries;
 
 static pthread_mutex_t lock = PTHREAD_MUTEX_INITIALIZER;
 static struct tsi_map annotated; // token → retries
@@ -49,13 +49,12 @@ tsi_py_choose_attempts(void *user, const char *function, const tess_arguments *a
 }
 
 static PyObject *
-call_with_retries(PyObject *module, PyObject *args)
+call_with_retries(PyObject *, PyObject *args)
 {
     struct tsi_py_session *home = NULL;
     int retries = 0;
     PyObject *function = NULL;
     PyObject *arguments = NULL;
-    (void)module;
     if (!PyArg_ParseTuple(args, "O&iOO!:call_with_retries", tsi_py_home, &home, &retries, &function,
                           &PyTuple_Type, &arguments)) {
         return NULL;
@@ -89,12 +88,11 @@ tsi_py_retries_init(void)
 }
 
 static PyObject *
-annotate_retries(PyObject *module, PyObject *args)
+annotate_retries(PyObject *, PyObject *args)
 {
     unsigned long long token = 0;
     int retries = 0;
     bool has_memory = true;
-    (void)module;
     if (!PyArg_ParseTuple(args, "Ki:annotate_retries", &token, &retries)) {
         return NULL;
     }
@@ -109,9 +107,8 @@ annotate_retries(PyObject *module, PyObject *args)
 }
 
 static PyObject *
-retry_crashes(PyObject *module, PyObject *value)
+retry_crashes(PyObject *, PyObject *value)
 {
-    (void)module;
     retries_crashes = value == Py_True;
     Py_RETURN_NONE;
 }

@@ -17,7 +17,7 @@
 enum { MUTEX_COUNT = 64 };
 static PyMutex mutexes[MUTEX_COUNT];
 static int current;
-static _Thread_local int depth;
+static thread_local int depth;
 
 static void
 forget_parent(void)
@@ -137,22 +137,19 @@ tsi_py_try_reference(PyObject *object)
 #else
 
 int
-tsi_py_section_init(PyObject *module)
+tsi_py_section_init(PyObject *)
 {
-    (void)module;
     return 0;
 }
 
 void
-tsi_py_section_begin(struct tsi_py_section *section)
+tsi_py_section_begin(struct tsi_py_section *)
 {
-    (void)section;
 }
 
 void
-tsi_py_section_end(struct tsi_py_section *section)
+tsi_py_section_end(struct tsi_py_section *)
 {
-    (void)section;
 }
 
 PyObject *
@@ -174,9 +171,8 @@ tsi_py_section_add(PyObject *module, PyMethodDef *methods)
 }
 
 void
-tsi_py_allow_revival(PyObject *object)
+tsi_py_allow_revival(PyObject *)
 {
-    (void)object;
 }
 
 bool

@@ -12,7 +12,6 @@
 
 #define PY_SSIZE_T_CLEAN
 #include <Python.h>
-#include <stdbool.h>
 
 struct tsi_py_section {
 #ifdef Py_GIL_DISABLED

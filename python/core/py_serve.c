@@ -8,7 +8,7 @@
 #include "engine/task/request.h"
 #include "python/core/py_calls.h"
 
-static _Thread_local tess_request *current;
+static thread_local tess_request *current;
 
 tess_request *
 tsi_py_request(void)
@@ -81,13 +81,12 @@ run(tess_request *request)
 }
 
 static PyObject *
-serve(PyObject *module, PyObject *args)
+serve(PyObject *, PyObject *args)
 {
     PyObject *rows;
     tess_serve_options options;
     int may_exit;
     tess_status status = TESS_OK;
-    (void)module;
     if (!PyArg_ParseTuple(args, "O!zyip:serve", &PyTuple_Type, &rows, &options.scheduler,
                           &options.name, &options.stop_fd, &may_exit)) {
         return NULL;
@@ -115,10 +114,8 @@ serve(PyObject *module, PyObject *args)
 }
 
 static PyObject *
-request(PyObject *module, PyObject *unused)
+request(PyObject *, PyObject *)
 {
-    (void)module;
-    (void)unused;
     if (current == NULL) {
         Py_RETURN_NONE;
     }
@@ -127,9 +124,8 @@ request(PyObject *module, PyObject *unused)
 }
 
 static PyObject *
-result_bytes_max(PyObject *module, PyObject *usual)
+result_bytes_max(PyObject *, PyObject *usual)
 {
-    (void)module;
     return current != NULL && current->is_queue_crowded ? PyLong_FromLong(TESS_CROWDED_RESULT_BYTES)
                                                         : Py_NewRef(usual);
 }

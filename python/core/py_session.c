@@ -179,10 +179,9 @@ lock_after_persists(struct tsi_py_session *home)
 }
 
 static PyObject *
-session_close(PyObject *self, PyObject *unused)
+session_close(PyObject *self, PyObject *)
 {
     struct tsi_py_session *home = (struct tsi_py_session *)self;
-    (void)unused;
     struct tsi_py_section section;
     tsi_py_section_begin(&section);
     tsi_py_evacuate(home);
@@ -213,9 +212,8 @@ session_dealloc(PyObject *self)
 }
 
 static PyObject *
-session_closed(PyObject *self, void *unused)
+session_closed(PyObject *self, void *)
 {
-    (void)unused;
     struct tsi_py_section section;
     tsi_py_section_begin(&section);
     const bool is_closed = ((struct tsi_py_session *)self)->session == NULL;
@@ -224,10 +222,9 @@ session_closed(PyObject *self, void *unused)
 }
 
 static PyObject *
-session_has_thread(PyObject *self, PyObject *unused)
+session_has_thread(PyObject *self, PyObject *)
 {
     const struct tsi_py_session *home = (struct tsi_py_session *)self;
-    (void)unused;
     struct tsi_py_section section;
     tsi_py_section_begin(&section);
     const bool has = tsi_py_is_usable(home) && tess_session_has_thread(home->session) != 0;
@@ -236,10 +233,9 @@ session_has_thread(PyObject *self, PyObject *unused)
 }
 
 static PyObject *
-session_spare_bytes(PyObject *self, PyObject *unused)
+session_spare_bytes(PyObject *self, PyObject *)
 {
     const struct tsi_py_session *home = (struct tsi_py_session *)self;
-    (void)unused;
     struct tsi_py_section section;
     tsi_py_section_begin(&section);
     const int64_t bytes = tess_session_spare_bytes(tsi_py_is_usable(home) ? home->session : NULL);
@@ -287,27 +283,21 @@ tsi_py_session_init(PyObject *module)
 }
 
 static PyObject *
-forked(PyObject *module, PyObject *unused)
+forked(PyObject *, PyObject *)
 {
-    (void)module;
-    (void)unused;
     generation++;
     Py_RETURN_NONE;
 }
 
 static PyObject *
-is_called_back(PyObject *module, PyObject *unused)
+is_called_back(PyObject *, PyObject *)
 {
-    (void)module;
-    (void)unused;
     return PyBool_FromLong(tsi_py_is_called_back());
 }
 
 static PyObject *
-call_back_depth(PyObject *module, PyObject *unused)
+call_back_depth(PyObject *, PyObject *)
 {
-    (void)module;
-    (void)unused;
     return PyLong_FromLong(tsi_py_call_back_depth());
 }
 

@@ -11,11 +11,10 @@
 #include "engine/base/shared_fs.h"
 
 static PyObject *
-path_absolute(PyObject *module, PyObject *given)
+path_absolute(PyObject *, PyObject *given)
 {
     const char *path = NULL;
     char whole[TSI_PATH_MAX];
-    (void)module;
     if (!PyArg_Parse(given, "y", &path)) {
         return NULL;
     }
@@ -26,10 +25,9 @@ path_absolute(PyObject *module, PyObject *given)
 }
 
 static PyObject *
-path_is_shared(PyObject *module, PyObject *given)
+path_is_shared(PyObject *, PyObject *given)
 {
     const char *path = NULL;
-    (void)module;
     if (!PyArg_Parse(given, "y", &path)) {
         return NULL;
     }
@@ -40,10 +38,9 @@ path_is_shared(PyObject *module, PyObject *given)
 }
 
 static PyObject *
-paths_refresh(PyObject *module, PyObject *paths)
+paths_refresh(PyObject *, PyObject *paths)
 {
     const uint64_t begun = tsi_shared_fs_now();
-    (void)module;
     for (Py_ssize_t i = 0; i < PyTuple_Size(paths); i++) {
         const char *path = NULL;
         if (!PyArg_Parse(PyTuple_GetItem(paths, i), "y", &path)) {

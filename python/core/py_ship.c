@@ -15,10 +15,9 @@ struct tsi_py_packing {
 
 // The session is entered already, so the packer cannot use _core.cluster().
 static PyObject *
-ask_cluster(PyObject *self, PyObject *unused)
+ask_cluster(PyObject *self, PyObject *)
 {
     const char *json = NULL;
-    (void)unused;
     PyThread_type_lock visit = tsi_py_visit((struct tsi_py_session *)self);
     if (visit == NULL) {
         return NULL;

@@ -117,9 +117,8 @@ read_reduction(struct call *call)
 }
 
 static tess_array *
-build_reduction(const struct call *call, tess_session *session)
+build_reduction(const struct call *call, tess_session *)
 {
-    (void)session;
     return tsi_py_reduction_apply(call->row, array_at(call, 0), call->axes, 0);
 }
 
@@ -132,9 +131,8 @@ read_slice(struct call *call)
 }
 
 static tess_array *
-build_slice(const struct call *call, tess_session *session)
+build_slice(const struct call *call, tess_session *)
 {
-    (void)session;
     return (tess_slice)(array_at(call, 0), *call->key);
 }
 
@@ -170,16 +168,14 @@ read_product(struct call *call)
 }
 
 static tess_array *
-build_matmul(const struct call *call, tess_session *session)
+build_matmul(const struct call *call, tess_session *)
 {
-    (void)session;
     return (tess_matmul)(array_at(call, 0), array_at(call, 1));
 }
 
 static tess_array *
-build_dot(const struct call *call, tess_session *session)
+build_dot(const struct call *call, tess_session *)
 {
-    (void)session;
     return (tess_dot)(array_at(call, 0), array_at(call, 1));
 }
 
@@ -196,9 +192,8 @@ read_roll(struct call *call)
 }
 
 static tess_array *
-build_roll(const struct call *call, tess_session *session)
+build_roll(const struct call *call, tess_session *)
 {
-    (void)session;
     return (tess_roll)(array_at(call, 0), call->shift, call->axis);
 }
 
@@ -209,10 +204,9 @@ read_transpose(struct call *call)
 }
 
 static tess_array *
-build_transpose(const struct call *call, tess_session *session)
+build_transpose(const struct call *call, tess_session *)
 {
     tess_order order = {.ndim = tess_array_ndim(array_at(call, 0))};
-    (void)session;
     for (int a = 0; a < order.ndim; a++) {
         order.axis[a] = order.ndim - 1 - a;
     }
@@ -467,7 +461,7 @@ attempt(PyObject *self, PyObject *const *args, Py_ssize_t count, PyObject *keywo
 }
 
 static PyObject *
-shortcut(PyObject *module, PyObject *args)
+shortcut(PyObject *, PyObject *args)
 {
     static PyMethodDef method = {"shortcut", (PyCFunction)(void (*)(void))attempt,
                                  METH_FASTCALL | METH_KEYWORDS,
@@ -476,7 +470,6 @@ shortcut(PyObject *module, PyObject *args)
     PyObject *scalars = NULL;
     PyObject *policy = NULL;
     PyObject *thread = NULL;
-    (void)module;
     if (!PyArg_ParseTuple(args, "sO!OO:shortcut", &name, &PyDict_Type, &scalars, &policy,
                           &thread)) {
         return NULL;
@@ -496,10 +489,9 @@ shortcut(PyObject *module, PyObject *args)
 }
 
 static PyObject *
-is_plain(PyObject *module, PyObject *object)
+is_plain(PyObject *, PyObject *object)
 {
     struct tsi_py_operand operand;
-    (void)module;
     return PyBool_FromLong(tsi_py_plain_array(object, &operand));
 }
 
@@ -512,11 +504,10 @@ has_own_chunks(const struct tsi_py_array *x)
 }
 
 static PyObject *
-are_aligned(PyObject *module, PyObject *args)
+are_aligned(PyObject *, PyObject *args)
 {
     struct tsi_py_array *x = NULL;
     struct tsi_py_array *y = NULL;
-    (void)module;
     if (!PyArg_ParseTuple(args, "O!O!:are_aligned", tsi_py_array_type, &x, tsi_py_array_type, &y)) {
         return NULL;
     }

@@ -11,7 +11,7 @@ static PyObject *texts;   // text → the same text
 static PyObject *package; // the folder of the package, from this module's file
 
 // Replaces the frame's location during tsi_py_site_call().
-static _Thread_local const char *given_site;
+static thread_local const char *given_site;
 
 static struct tsi_py_name co_filename = {.text = "co_filename"};
 static struct tsi_py_name f_back = {.text = "f_back"};
@@ -121,11 +121,10 @@ tsi_py_site(void)
 }
 
 PyObject *
-tsi_py_site_call(PyObject *module, PyObject *args)
+tsi_py_site_call(PyObject *, PyObject *args)
 {
     PyObject *text;
     PyObject *function;
-    (void)module;
     if (!PyArg_ParseTuple(args, "UO", &text, &function)) {
         return NULL;
     }

@@ -39,13 +39,12 @@ append(PyObject *list, PyObject *item)
 }
 
 static PyObject *
-function_results(PyObject *module, PyObject *args)
+function_results(PyObject *, PyObject *args)
 {
     struct tsi_py_session *home = NULL;
     struct results found = {0};
     PyObject *tuple = NULL;
     tess_array **arrays = NULL;
-    (void)module;
     if (!PyArg_ParseTuple(args, "O&O!", tsi_py_home, &home, &PyTuple_Type, &tuple) ||
         (arrays = tsi_py_join_tuple(home, tuple)) == NULL) {
         return NULL;
@@ -74,10 +73,9 @@ struct search {
 };
 
 static void
-keep_if_sought(void *context, tess_array *array, int number, void *user)
+keep_if_sought(void *context, tess_array *array, int, void *user)
 {
     struct search *search = context;
-    (void)number;
     if (search->found == NULL && tsi_py_lender(user) == search->lender) {
         search->found = array;
     } else {
@@ -87,12 +85,11 @@ keep_if_sought(void *context, tess_array *array, int number, void *user)
 
 // Without memory for the search, nothing is found.
 static PyObject *
-find_result(PyObject *module, PyObject *args)
+find_result(PyObject *, PyObject *args)
 {
     struct tsi_py_session *home = NULL;
     struct search search = {0};
     TSI_VEC(tess_array *) arrays = {0};
-    (void)module;
     if (!PyArg_ParseTuple(args, "O&O", tsi_py_home, &home, &search.lender) || !tsi_py_enter(home)) {
         return NULL;
     }
@@ -109,11 +106,10 @@ find_result(PyObject *module, PyObject *args)
 }
 
 static PyObject *
-call_inputs(PyObject *module, PyObject *handle)
+call_inputs(PyObject *, PyObject *handle)
 {
     struct tsi_py_array *x = NULL;
     tess_call_parts parts = {0};
-    (void)module;
     struct tsi_py_session *home =
         tsi_py_bare_handle(handle, &x) ? tsi_py_join_unsettled(&x, 1) : NULL;
     if (home == NULL) {
@@ -133,12 +129,11 @@ call_inputs(PyObject *module, PyObject *handle)
 }
 
 static PyObject *
-substituted(PyObject *module, PyObject *args)
+substituted(PyObject *, PyObject *args)
 {
     struct tsi_py_session *home = NULL;
     PyObject *tuple = NULL;
     int count = 0;
-    (void)module;
     if (!PyArg_ParseTuple(args, "O&O!i", tsi_py_home, &home, &PyTuple_Type, &tuple, &count)) {
         return NULL;
     }
@@ -183,14 +178,13 @@ add_task(void *context, const tess_planned_task *task)
 }
 
 static PyObject *
-planned_tasks(PyObject *module, PyObject *args)
+planned_tasks(PyObject *, PyObject *args)
 {
     struct tsi_py_session *home = NULL;
     struct tasks found = {0};
     PyObject *tuple = NULL;
     tess_array **arrays = NULL;
     int limit = 0;
-    (void)module;
     if (!PyArg_ParseTuple(args, "O&O!i", tsi_py_home, &home, &PyTuple_Type, &tuple, &limit) ||
         (arrays = tsi_py_join_tuple(home, tuple)) == NULL) {
         return NULL;
@@ -214,14 +208,13 @@ planned_tasks(PyObject *module, PyObject *args)
 }
 
 static PyObject *
-least_tasks(PyObject *module, PyObject *args)
+least_tasks(PyObject *, PyObject *args)
 {
     struct tsi_py_session *home = NULL;
     PyObject *tuple = NULL;
     tess_array **arrays = NULL;
     long long tag = 0;
     int64_t least = 0;
-    (void)module;
     if (!PyArg_ParseTuple(args, "O&O!L", tsi_py_home, &home, &PyTuple_Type, &tuple, &tag) ||
         (arrays = tsi_py_join_tuple(home, tuple)) == NULL) {
         return NULL;
@@ -268,12 +261,11 @@ find_inputs(const struct tsi_py_session *home, tess_array *x, PyObject ***found,
 }
 
 static PyObject *
-input_handles(PyObject *module, PyObject *handle)
+input_handles(PyObject *, PyObject *handle)
 {
     struct tsi_py_array *x = NULL;
     PyObject **found = NULL;
     size_t count = 0;
-    (void)module;
     struct tsi_py_session *home =
         tsi_py_bare_handle(handle, &x) ? tsi_py_join_unsettled(&x, 1) : NULL;
     if (home == NULL) {
@@ -327,16 +319,14 @@ list_sources(PyObject *handle,
 }
 
 static PyObject *
-zarr_sources(PyObject *module, PyObject *handle)
+zarr_sources(PyObject *, PyObject *handle)
 {
-    (void)module;
     return list_sources(handle, tess_store_visit_sources);
 }
 
 static PyObject *
-changeable_sources(PyObject *module, PyObject *handle)
+changeable_sources(PyObject *, PyObject *handle)
 {
-    (void)module;
     return list_sources(handle, tess_store_visit_changeable);
 }
 
@@ -367,7 +357,7 @@ find_versions(tess_array **arrays, int count, const char *text, size_t bytes,
 }
 
 static PyObject *
-chunk_versions(PyObject *module, PyObject *args)
+chunk_versions(PyObject *, PyObject *args)
 {
     struct tsi_py_session *home = NULL;
     struct versions found = {0};
@@ -375,7 +365,6 @@ chunk_versions(PyObject *module, PyObject *args)
     tess_array **arrays = NULL;
     const char *text = NULL;
     Py_ssize_t text_bytes = 0;
-    (void)module;
     if (!PyArg_ParseTuple(args, "O&O!y#", tsi_py_home, &home, &PyTuple_Type, &tuple, &text,
                           &text_bytes) ||
         (arrays = tsi_py_join_tuple(home, tuple)) == NULL) {

@@ -128,7 +128,7 @@ close_dataset(PyObject *capsule)
 }
 
 static PyObject *
-dataset_open(PyObject *module, PyObject *args)
+dataset_open(PyObject *, PyObject *args)
 {
     struct tsi_py_session *home = NULL;
     const char *location = NULL;
@@ -136,7 +136,6 @@ dataset_open(PyObject *module, PyObject *args)
     tess_open_options options = {.struct_bytes = sizeof options};
     tess_dataset *dataset = NULL;
     int is_consolidated = 1;
-    (void)module;
     if (!PyArg_ParseTuple(args, "O&yO&O&O&|pz:dataset_open", tsi_py_home, &home, &location,
                           convert_flag, &options.decode_cf, convert_flag, &options.missing_is_error,
                           convert_server, &server, &is_consolidated, &options.metadata) ||
@@ -159,13 +158,12 @@ dataset_open(PyObject *module, PyObject *args)
 }
 
 static PyObject *
-dataset_describe(PyObject *module, PyObject *args)
+dataset_describe(PyObject *, PyObject *args)
 {
     struct tsi_py_session *home = NULL;
     tess_dataset *dataset = NULL;
     const char *name = NULL;
     tess_entry *entry = NULL;
-    (void)module;
     if (!PyArg_ParseTuple(args, "O&O&y:dataset_describe", tsi_py_home, &home, tsi_py_dataset,
                           &dataset, &name) ||
         !tsi_py_enter(home)) {
@@ -180,7 +178,7 @@ dataset_describe(PyObject *module, PyObject *args)
 }
 
 static PyObject *
-dataset_read(PyObject *module, PyObject *args)
+dataset_read(PyObject *, PyObject *args)
 {
     struct tsi_py_session *home = NULL;
     tess_dataset *dataset = NULL;
@@ -188,7 +186,6 @@ dataset_read(PyObject *module, PyObject *args)
     long long offset = 0;
     long long bytes = 0;
     tess_object *object = NULL;
-    (void)module;
     if (!PyArg_ParseTuple(args, "O&O&yLL:dataset_read", tsi_py_home, &home, tsi_py_dataset,
                           &dataset, &key, &offset, &bytes) ||
         !tsi_py_enter(home)) {
@@ -209,13 +206,12 @@ dataset_read(PyObject *module, PyObject *args)
 }
 
 static PyObject *
-dataset_array(PyObject *module, PyObject *args)
+dataset_array(PyObject *, PyObject *args)
 {
     struct tsi_py_session *home = NULL;
     tess_dataset *dataset = NULL;
     const char *name = NULL;
     tess_chunks chunks;
-    (void)module;
     if (!PyArg_ParseTuple(args, "O&O&yO&:dataset_array", tsi_py_home, &home, tsi_py_dataset,
                           &dataset, &name, tsi_py_chunks, &chunks) ||
         !tsi_py_enter(home)) {
@@ -246,14 +242,13 @@ tsi_py_store_texts(PyObject *tuple)
 }
 
 static PyObject *
-open_stack(PyObject *module, PyObject *args)
+open_stack(PyObject *, PyObject *args)
 {
     struct tsi_py_session *home = NULL;
     PyObject *tuple = NULL;
     int axis = 0;
     bool is_new = false;
     tess_chunks chunks;
-    (void)module;
     if (!PyArg_ParseTuple(args, "O&O!iO&O&:open_stack", tsi_py_home, &home, &PyTuple_Type, &tuple,
                           &axis, convert_flag, &is_new, tsi_py_chunks, &chunks)) {
         return NULL;
@@ -272,7 +267,7 @@ open_stack(PyObject *module, PyObject *args)
 }
 
 static PyObject *
-open_table(PyObject *module, PyObject *args)
+open_table(PyObject *, PyObject *args)
 {
     struct tsi_py_session *home = NULL;
     PyObject *tuple = NULL;
@@ -281,7 +276,6 @@ open_table(PyObject *module, PyObject *args)
     struct server server = {0};
     tess_table table = {.struct_bytes = sizeof table};
     tess_open_options options = {.struct_bytes = sizeof options};
-    (void)module;
     if (!PyArg_ParseTuple(args, "O&syO!y#O&O&O&y*:open_table", tsi_py_home, &home, &table.name,
                           &table.metadata, &PyTuple_Type, &tuple, &table.data, &data_bytes,
                           convert_server, &server, convert_flag, &options.missing_is_error,
@@ -344,13 +338,12 @@ convert_writing(PyObject *object, void *out)
 }
 
 static PyObject *
-store_group(PyObject *module, PyObject *args)
+store_group(PyObject *, PyObject *args)
 {
     struct tsi_py_session *home = NULL;
     const char *location = NULL;
     const char *name = NULL;
     struct writing writing;
-    (void)module;
     if (!PyArg_ParseTuple(args, "O&yyO&:store_group", tsi_py_home, &home, &location, &name,
                           convert_writing, &writing) ||
         !tsi_py_enter(home)) {
@@ -363,12 +356,11 @@ store_group(PyObject *module, PyObject *args)
 }
 
 static PyObject *
-consolidate(PyObject *module, PyObject *args)
+consolidate(PyObject *, PyObject *args)
 {
     struct tsi_py_session *home = NULL;
     const char *location = NULL;
     struct writing writing;
-    (void)module;
     if (!PyArg_ParseTuple(args, "O&yO&:consolidate", tsi_py_home, &home, &location, convert_writing,
                           &writing) ||
         !tsi_py_enter(home)) {
@@ -390,7 +382,7 @@ free_storing(PyObject *capsule)
 }
 
 static PyObject *
-store_begin(PyObject *module, PyObject *args)
+store_begin(PyObject *, PyObject *args)
 {
     struct tsi_py_session *home = NULL;
     struct tsi_py_array *x = NULL;
@@ -398,7 +390,6 @@ store_begin(PyObject *module, PyObject *args)
     const char *name = NULL;
     struct writing writing;
     PyObject *tuple = NULL;
-    (void)module;
     if (!PyArg_ParseTuple(args, "O&yyO&O&|O!:store_begin", tsi_py_home, &home, &location, &name,
                           convert_writing, &writing, tsi_py_handle, &x, &PyTuple_Type, &tuple)) {
         return NULL;
@@ -425,11 +416,10 @@ store_begin(PyObject *module, PyObject *args)
 }
 
 static PyObject *
-store_commit(PyObject *module, PyObject *args)
+store_commit(PyObject *, PyObject *args)
 {
     struct tsi_py_session *home = NULL;
     PyObject *capsule = NULL;
-    (void)module;
     if (!PyArg_ParseTuple(args, "O&O:store_commit", tsi_py_home, &home, &capsule)) {
         return NULL;
     }
@@ -444,18 +434,16 @@ store_commit(PyObject *module, PyObject *args)
 }
 
 static PyObject *
-store_is_resumed(PyObject *module, PyObject *capsule)
+store_is_resumed(PyObject *, PyObject *capsule)
 {
     const tess_storing *storing = PyCapsule_GetPointer(capsule, STORING);
-    (void)module;
     return storing != NULL ? PyBool_FromLong(storing->resume.stage != TSI_RESUME_FRESH) : NULL;
 }
 
 static PyObject *
-checksum(PyObject *module, PyObject *args)
+checksum(PyObject *, PyObject *args)
 {
     Py_buffer data;
-    (void)module;
     if (!PyArg_ParseTuple(args, "y*:checksum", &data)) {
         return NULL;
     }
@@ -465,13 +453,12 @@ checksum(PyObject *module, PyObject *args)
 }
 
 static PyObject *
-fingerprint(PyObject *module, PyObject *args)
+fingerprint(PyObject *, PyObject *args)
 {
     struct tsi_py_session *home = NULL;
     struct tsi_py_array *x = NULL;
     const char *key = NULL;
     uint64_t found = 0;
-    (void)module;
     if (!PyArg_ParseTuple(args, "O&O&s:fingerprint", tsi_py_home, &home, tsi_py_handle, &x, &key) ||
         !tsi_py_join_in(home, &x, 1)) {
         return NULL;
@@ -484,12 +471,11 @@ fingerprint(PyObject *module, PyObject *args)
 }
 
 static PyObject *
-store_is_source(PyObject *module, PyObject *args)
+store_is_source(PyObject *, PyObject *args)
 {
     struct tsi_py_session *home = NULL;
     PyObject *tuple = NULL;
     const char *location = NULL;
-    (void)module;
     if (!PyArg_ParseTuple(args, "O&O!y:store_is_source", tsi_py_home, &home, &PyTuple_Type, &tuple,
                           &location)) {
         return NULL;
@@ -505,10 +491,9 @@ store_is_source(PyObject *module, PyObject *args)
 }
 
 static PyObject *
-empty_directory(PyObject *module, PyObject *args)
+empty_directory(PyObject *, PyObject *args)
 {
     const char *path = NULL;
-    (void)module;
     if (!PyArg_ParseTuple(args, "y:empty_directory", &path)) {
         return NULL;
     }
@@ -519,13 +504,12 @@ empty_directory(PyObject *module, PyObject *args)
 }
 
 static PyObject *
-bucket_choice(PyObject *module, PyObject *args)
+bucket_choice(PyObject *, PyObject *args)
 {
     const char *url = NULL;
     struct server server = {0};
     struct tsi_bucket_choice choice = {0};
     struct tsi_error error;
-    (void)module;
     if (!PyArg_ParseTuple(args, "yO&:bucket_choice", &url, convert_server, &server)) {
         return NULL;
     }

@@ -172,14 +172,13 @@ tsi_py_object_of(const tess_value *value, PyObject *home)
 }
 
 static PyObject *
-keep_array(PyObject *module, PyObject *args)
+keep_array(PyObject *, PyObject *args)
 {
     struct tsi_py_session *home;
     struct tsi_py_array *x;
     char text[TSI_PY_TEXT_MAX];
     tess_value value;
     int frees_source = 0;
-    (void)module;
     if (!PyArg_ParseTuple(args, "O&O&|p:keep", tsi_py_home, &home, tsi_py_handle, &x,
                           &frees_source) ||
         !tsi_py_join_in(home, &x, 1)) {
@@ -197,12 +196,11 @@ keep_array(PyObject *module, PyObject *args)
 }
 
 static PyObject *
-borrow_array(PyObject *module, PyObject *args)
+borrow_array(PyObject *, PyObject *args)
 {
     struct tsi_py_session *home;
     tess_value value = tess_value_of(TESS_VALUE_KEPT);
     long long token;
-    (void)module;
     if (!PyArg_ParseTuple(args, "O&O&L:borrow", tsi_py_home, &home, tsi_py_dtype, &value.dtype,
                           &token) ||
         !tsi_py_enter(home)) {

@@ -61,11 +61,10 @@ list_of(struct tsi_py_session *home, const struct written *found)
 }
 
 static PyObject *
-write_expression(PyObject *module, PyObject *handle)
+write_expression(PyObject *, PyObject *handle)
 {
     struct tsi_py_array *x = NULL;
     struct written found = {0};
-    (void)module;
     struct tsi_py_session *home = tsi_py_handle(handle, &x) ? tsi_py_join(&x, 1) : NULL;
     if (home == NULL) {
         return NULL;

@@ -36,7 +36,7 @@ take_list(PyObject *tuple, void *out)
 }
 
 static PyObject *
-worker_run(PyObject *module, PyObject *args)
+worker_run(PyObject *, PyObject *args)
 {
     const char *paths[LIST_MAX + 1] = {0};
     const char *urls[LIST_MAX + 1] = {0};
@@ -46,7 +46,6 @@ worker_run(PyObject *module, PyObject *args)
     long long spill_bytes;
     long long timeout_ms;
     PyObject *function;
-    (void)module;
     if (!PyArg_ParseTuple(args, "OzzziKyLLO&O&:worker_run", &function, &options.scheduler,
                           &options.name, &options.host, &options.threads, &memory_bytes,
                           &options.spill_directory, &spill_bytes, &timeout_ms, take_list, paths,
@@ -76,9 +75,8 @@ free_shared(PyObject *capsule)
 }
 
 static PyObject *
-shared_new(PyObject *module, PyObject *size)
+shared_new(PyObject *, PyObject *size)
 {
-    (void)module;
     const size_t bytes = PyLong_AsSize_t(size);
     if (PyErr_Occurred() != NULL) {
         return NULL;
@@ -93,19 +91,15 @@ shared_new(PyObject *module, PyObject *size)
 }
 
 static PyObject *
-processors(PyObject *module, PyObject *unused)
+processors(PyObject *, PyObject *)
 {
-    (void)module;
-    (void)unused;
     return PyLong_FromLong(tsi_machine_processors());
 }
 
 static PyObject *
-numa_nodes(PyObject *module, PyObject *unused)
+numa_nodes(PyObject *, PyObject *)
 {
     struct tsi_numa_node nodes[TSI_NUMA_NODES_MAX];
-    (void)module;
-    (void)unused;
     const int count = tsi_numa_nodes("", tsi_machine_processors(), nodes);
     PyObject *list = PyList_New(count);
     for (int i = 0; list != NULL && i < count; i++) {
@@ -118,11 +112,10 @@ numa_nodes(PyObject *module, PyObject *unused)
 }
 
 static PyObject *
-keep_log(PyObject *module, PyObject *args)
+keep_log(PyObject *, PyObject *args)
 {
     int level;
     const char *text;
-    (void)module;
     if (!PyArg_ParseTuple(args, "iy:keep_log", &level, &text)) {
         return NULL;
     }

@@ -119,9 +119,8 @@ load(struct tsi_worker_options *options)
 }
 
 static PyObject *
-run(PyObject *module, PyObject *words)
+run(PyObject *, PyObject *words)
 {
-    (void)module;
     const int count = (int)PyTuple_Size(words);
     char **argv = PyMem_Calloc((size_t)count + 1, sizeof *argv);
     if (argv == NULL) {

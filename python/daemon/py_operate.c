@@ -68,18 +68,14 @@ tsi_py_plugins_await(const tess_task *task)
 }
 
 static PyObject *
-has_new_plugins(PyObject *module, PyObject *unused)
+has_new_plugins(PyObject *, PyObject *)
 {
-    (void)module;
-    (void)unused;
     return PyBool_FromLong(mailbox.applied_count < mailbox.arrived_count);
 }
 
 static PyObject *
-take_plugins(PyObject *module, PyObject *unused)
+take_plugins(PyObject *, PyObject *)
 {
-    (void)module;
-    (void)unused;
     PyThreadState *state = PyEval_SaveThread();
     pthread_mutex_lock(&mailbox.lock);
     while (mailbox.tables.count == 0 || mailbox.tables.failed) {
@@ -97,11 +93,10 @@ take_plugins(PyObject *module, PyObject *unused)
 }
 
 static PyObject *
-report_plugins(PyObject *module, PyObject *args)
+report_plugins(PyObject *, PyObject *args)
 {
     const char *bytes;
     Py_ssize_t count;
-    (void)module;
     if (!PyArg_ParseTuple(args, "y#:report_plugins", &bytes, &count)) {
         return NULL;
     }
@@ -127,7 +122,7 @@ ask_patiently(struct tsi_guest *guest, struct tsi_question question, uint64_t ti
 }
 
 static PyObject *
-ask(PyObject *module, PyObject *args)
+ask(PyObject *, PyObject *args)
 {
     const char *insecure = getenv("TESSERA_INSECURE");
     struct tsi_guest guest = {.insecure = insecure != NULL && strcmp(insecure, "1") == 0};
@@ -136,7 +131,6 @@ ask(PyObject *module, PyObject *args)
     unsigned long long transfer_ms;
     unsigned long long number;
     Py_ssize_t count;
-    (void)module;
     if (!PyArg_ParseTuple(args, "yKKbIKsy#:ask", &guest.place, &timeout_ms, &transfer_ms,
                           &question.what, &question.job, &number, &question.pattern,
                           &question.bytes, &count)) {

@@ -26,9 +26,8 @@ raise_error(const struct tsi_error *error)
 
 // Only here is the exit status known, which tells the others whether this rank has failed.
 static void
-leave_at_exit(int status, void *unused)
+leave_at_exit(int status, void *)
 {
-    (void)unused;
     if (getpid() != owner) {
         return;
     }
@@ -50,21 +49,19 @@ launcher(PyObject *module, PyObject *unused)
 }
 
 static PyObject *
-set_attendant(PyObject *module, PyObject *args)
+set_attendant(PyObject *, PyObject *args)
 {
-    (void)module;
     return PyArg_ParseTuple(args, "i", &attendant) ? Py_NewRef(Py_None) : NULL;
 }
 
 static PyObject *
-open_ranks(PyObject *module, PyObject *args)
+open_ranks(PyObject *, PyObject *args)
 {
     struct tsi_world_card card;
     struct tsi_error error = {.status = TESS_OK};
     const char *file;
     int rank;
     int size;
-    (void)module;
     if (!PyArg_ParseTuple(args, "yii", &file, &rank, &size)) {
         return NULL;
     }
@@ -81,14 +78,13 @@ open_ranks(PyObject *module, PyObject *args)
 }
 
 static PyObject *
-link_rank(PyObject *module, PyObject *args)
+link_rank(PyObject *, PyObject *args)
 {
     struct tsi_error error = {.status = TESS_EINVAL, .text = "this process is no rank"};
     unsigned long long token;
     const char *place;
     int peer;
     int is_near;
-    (void)module;
     if (!PyArg_ParseTuple(args, "iKyp", &peer, &token, &place, &is_near)) {
         return NULL;
     }
@@ -138,9 +134,8 @@ flush(PyObject *module, PyObject *unused)
 }
 
 static PyObject *
-leave(PyObject *module, PyObject *is_orderly)
+leave(PyObject *, PyObject *is_orderly)
 {
-    (void)module;
     PyThreadState *thread = PyEval_SaveThread();
     if (tsi_py_ranks != NULL) {
         tsi_world_leave(tsi_py_ranks, is_orderly == Py_True);

@@ -97,17 +97,15 @@ transfer_get(PyObject *self, void *closure)
 }
 
 static PyObject *
-transfer_cancel(PyObject *self, PyObject *unused)
+transfer_cancel(PyObject *self, PyObject *)
 {
-    (void)unused;
     return PyBool_FromLong(tsi_py_ranks != NULL &&
                            tsi_world_cancel(tsi_py_ranks, request_of(self)));
 }
 
 static PyObject *
-transfer_is_posted(PyObject *self, PyObject *unused)
+transfer_is_posted(PyObject *self, PyObject *)
 {
-    (void)unused;
     return PyBool_FromLong(tsi_py_ranks != NULL &&
                            tsi_world_is_posted(tsi_py_ranks, request_of(self)));
 }
@@ -153,9 +151,8 @@ read_request(PyObject *const *args, struct held *held)
 }
 
 static PyObject *
-start(PyObject *module, PyObject *const *args, Py_ssize_t count)
+start(PyObject *, PyObject *const *args, Py_ssize_t count)
 {
-    (void)module;
     if (count != 6) {
         return PyErr_Format(PyExc_TypeError, "start takes 6 arguments");
     }
@@ -190,12 +187,11 @@ start(PyObject *module, PyObject *const *args, Py_ssize_t count)
 }
 
 static PyObject *
-wait_for_any(PyObject *module, PyObject *args)
+wait_for_any(PyObject *, PyObject *args)
 {
     PyObject *tuple;
     int waits;
     int how;
-    (void)module;
     if (!PyArg_ParseTuple(args, "O!pi", &PyTuple_Type, &tuple, &waits, &how)) {
         return NULL;
     }

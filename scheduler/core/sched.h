@@ -12,7 +12,6 @@
 #ifndef TSI_SCHED_H
 #define TSI_SCHED_H
 
-#include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
 

@@ -6,7 +6,6 @@
 #ifndef TSI_SCHED_CHUNK_H
 #define TSI_SCHED_CHUNK_H
 
-#include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
 

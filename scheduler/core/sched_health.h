@@ -8,7 +8,6 @@
 #ifndef TSI_SCHED_HEALTH_H
 #define TSI_SCHED_HEALTH_H
 
-#include <stdbool.h>
 #include <stdint.h>
 
 struct tsi_sched;

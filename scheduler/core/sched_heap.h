@@ -5,7 +5,6 @@
 #ifndef TSI_SCHED_HEAP_H
 #define TSI_SCHED_HEAP_H
 
-#include <stdbool.h>
 #include <stdint.h>
 
 #include "engine/base/vec.h"

@@ -17,8 +17,6 @@
 #ifndef TSI_SCHED_LINEAGE_H
 #define TSI_SCHED_LINEAGE_H
 
-#include <stdbool.h>
-
 #include "scheduler/core/sched_job.h"
 
 #define TSI_SCHED_COMMONS_LINEAGE_MAX 256

@@ -6,7 +6,6 @@
 #ifndef TSI_SCHED_LINK_H
 #define TSI_SCHED_LINK_H
 
-#include <stdbool.h>
 #include <stdint.h>
 
 struct tsi_attempt;

@@ -6,7 +6,6 @@
 #ifndef TSI_SCHED_MAXIMA_H
 #define TSI_SCHED_MAXIMA_H
 
-#include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
 

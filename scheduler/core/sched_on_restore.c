@@ -88,9 +88,8 @@ tsi_sched_on_job_restored(struct tsi_sched *sched, const struct tsi_sched_event 
 }
 
 void
-tsi_sched_on_restored(struct tsi_sched *sched, const struct tsi_sched_event *event)
+tsi_sched_on_restored(struct tsi_sched *sched, const struct tsi_sched_event *)
 {
-    (void)event;
     sched->restoring = false;
     sched->policy_due = true;
     sched->drain_due = true;

@@ -5,7 +5,6 @@
 #ifndef TSI_SCHED_PACE_H
 #define TSI_SCHED_PACE_H
 
-#include <stdbool.h>
 #include <stdint.h>
 
 // Compares times in rounds, which are long enough to include the pauses of a throttled process.

@@ -5,7 +5,6 @@
 #ifndef TSI_SCHED_PEER_H
 #define TSI_SCHED_PEER_H
 
-#include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
 

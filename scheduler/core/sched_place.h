@@ -6,7 +6,6 @@
 #ifndef TSI_SCHED_PLACE_H
 #define TSI_SCHED_PLACE_H
 
-#include <stdbool.h>
 #include <stdint.h>
 
 struct tsi_sched;

@@ -19,7 +19,6 @@
 #ifndef TSI_SCHED_READY_H
 #define TSI_SCHED_READY_H
 
-#include <stdbool.h>
 #include <stdint.h>
 
 #include "scheduler/core/sched_heap.h"

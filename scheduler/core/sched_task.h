@@ -20,7 +20,6 @@
 #define TSI_SCHED_TASK_H
 
 #include <assert.h>
-#include <stdbool.h>
 #include <stdint.h>
 
 enum tsi_task_state {

@@ -5,7 +5,6 @@
 #ifndef TSI_SCHED_TROUBLE_H
 #define TSI_SCHED_TROUBLE_H
 
-#include <stdbool.h>
 #include <stdint.h>
 
 struct tsi_sched_job;

@@ -5,7 +5,6 @@
 #ifndef TSI_SCHED_VERIFY_H
 #define TSI_SCHED_VERIFY_H
 
-#include <stdbool.h>
 #include <stdint.h>
 
 #include "engine/base/map.h"

@@ -5,7 +5,6 @@
 #ifndef TSI_SCHED_WALK_H
 #define TSI_SCHED_WALK_H
 
-#include <stdbool.h>
 #include <stdint.h>
 
 #include "engine/program/excerpt.h"

@@ -35,7 +35,7 @@ struct tsi_http {
     struct MHD_Daemon *daemon; // NULL until the first visitor
     tsi_http_handler *handler;
     void *context;
-#define DECLARE(name) __typeof__(MHD_##name) *(name);
+#define DECLARE(name) typeof(MHD_##name) *(name);
     CALLS(DECLARE)
 #undef DECLARE
 };
@@ -80,15 +80,13 @@ header(const struct tsi_http *http, struct MHD_Connection *visitor, const char *
 // connection.
 static enum MHD_Result
 serve(void *context, struct MHD_Connection *visitor, const char *path, const char *method,
-      const char *version, const char *upload, size_t *upload_bytes, void **state)
+      const char *, const char *, size_t *upload_bytes, void **state)
 {
     const struct tsi_http *http = context;
     const bool reads = strcmp(method, "GET") == 0 || strcmp(method, "HEAD") == 0;
     const struct tsi_http_request request = {path, header(http, visitor, "Host"),
                                              header(http, visitor, "Authorization")};
     struct tsi_http_reply reply = {.code = MHD_HTTP_METHOD_NOT_ALLOWED, .type = "text/plain"};
-    (void)version;
-    (void)upload;
     if (*upload_bytes > 0) {
         return MHD_NO;
     }

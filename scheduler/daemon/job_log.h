@@ -6,7 +6,6 @@
 #ifndef TSI_SCHEDULER_DAEMON_JOB_LOG_H
 #define TSI_SCHEDULER_DAEMON_JOB_LOG_H
 
-#include <stdbool.h>
 #include <stdint.h>
 
 #include "tessera/status.h"

@@ -6,7 +6,6 @@
 #ifndef TSI_SCHEDULER_JOURNAL_FILE_H
 #define TSI_SCHEDULER_JOURNAL_FILE_H
 
-#include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
 

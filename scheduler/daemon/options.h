@@ -5,7 +5,6 @@
 #ifndef TSI_SCHEDULER_OPTIONS_H
 #define TSI_SCHEDULER_OPTIONS_H
 
-#include <stdbool.h>
 #include <stdint.h>
 
 #include "engine/base/log.h"

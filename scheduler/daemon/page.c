@@ -96,6 +96,17 @@ is_numbered(const char *path, const char *folder, uint64_t most, uint64_t *numbe
     return count > 0 && strcmp(digits + count, ".json") == 0 && *number <= most;
 }
 
+// The files of the page are a part of the program, so that the scheduler is one file to copy.
+static const unsigned char page_html[] = {
+#embed "../page/page.html" suffix(, 0)
+};
+static const unsigned char page_css[] = {
+#embed "../page/page.css" suffix(, 0)
+};
+static const unsigned char page_js[] = {
+#embed "../page/page.js" suffix(, 0)
+};
+
 static bool
 write_file(const char *path, struct tsi_http_reply *reply)
 {
@@ -103,10 +114,10 @@ write_file(const char *path, struct tsi_http_reply *reply)
         const char *path;
         const char *type;
         const unsigned char *text;
-    } files[] = {{"/", "text/html; charset=utf-8", tsi_page_html},
-                 {"/status", "text/html; charset=utf-8", tsi_page_html},
-                 {"/page.css", "text/css; charset=utf-8", tsi_page_css},
-                 {"/page.js", "text/javascript; charset=utf-8", tsi_page_js}};
+    } files[] = {{"/", "text/html; charset=utf-8", page_html},
+                 {"/status", "text/html; charset=utf-8", page_html},
+                 {"/page.css", "text/css; charset=utf-8", page_css},
+                 {"/page.js", "text/javascript; charset=utf-8", page_js}};
     for (size_t i = 0; i < sizeof files / sizeof *files; i++) {
         if (strcmp(path, files[i].path) == 0) {
             reply->type = files[i].type;

@@ -6,16 +6,12 @@
 #ifndef TSI_SCHEDULER_PAGE_H
 #define TSI_SCHEDULER_PAGE_H
 
-#include <stdbool.h>
 #include <stdint.h>
 
 #include "engine/base/error.h"
 
 struct tsi_loop;
 struct tsi_page;
-
-// The files of scheduler/page, which the build makes part of the program.
-extern const unsigned char tsi_page_html[], tsi_page_css[], tsi_page_js[];
 
 // Listens as the options say. If they name no address, the scheduler does without a page that it
 // cannot have.

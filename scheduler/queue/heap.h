@@ -9,7 +9,6 @@
 #ifndef TSI_QUEUE_HEAP_H
 #define TSI_QUEUE_HEAP_H
 
-#include <stdbool.h>
 #include <stdint.h>
 
 // Lower `key` is first, then lower `order`.

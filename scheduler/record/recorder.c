@@ -115,9 +115,8 @@ static struct tsi_recorder *watched;
 
 // The thread that aborts is the daemon's, so `open` stands still, at the end of a record.
 static void
-on_abort(int number)
+on_abort(int)
 {
-    (void)number;
     struct tsi_recorder *recorder = watched;
     const struct timespec millisecond = {0, 1000000};
     for (int i = 0; i < ABORT_WAITS && atomic_load(&recorder->waiting_bytes) > 0; i++) {

@@ -5,7 +5,6 @@
 #ifndef TSI_WIRE_AMOUNTS_H
 #define TSI_WIRE_AMOUNTS_H
 
-#include <stdbool.h>
 #include <stddef.h>
 
 // The sizes include the final zero.

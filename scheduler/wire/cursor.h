@@ -9,7 +9,6 @@
 #ifndef TSI_WIRE_CURSOR_H
 #define TSI_WIRE_CURSOR_H
 
-#include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
 

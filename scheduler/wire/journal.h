@@ -11,7 +11,6 @@
 #ifndef TSI_WIRE_JOURNAL_H
 #define TSI_WIRE_JOURNAL_H
 
-#include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
 

@@ -14,7 +14,6 @@
 #ifndef TSI_WIRE_MESSAGE_H
 #define TSI_WIRE_MESSAGE_H
 
-#include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
 

@@ -8,11 +8,8 @@
 static int failures_seen;
 
 static void
-count_failure(void *user, tess_status status, const char *text)
+count_failure(void *, tess_status, const char *)
 {
-    (void)user;
-    (void)status;
-    (void)text;
     failures_seen++;
 }
 

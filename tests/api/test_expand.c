@@ -35,9 +35,8 @@ numbers(tess_session *s)
 }
 
 static void
-release(void *user)
+release(void *)
 {
-    (void)user;
 }
 
 static tess_apply

@@ -63,10 +63,8 @@ use_all(tess_session *s, tess_array *x, tess_future *future)
 }
 
 static int
-use_own(tess_session *s, tess_array *x, tess_future *future)
+use_own(tess_session *s, tess_array *, tess_future *)
 {
-    (void)x;
-    (void)future;
     tess_session *own = open_embedded(2);
     NEEDS(sum_of_squares(own) == 8995500500.0);
     tess_session_close(s);

@@ -225,10 +225,8 @@ run_thread(void *(*run)(void *), void *context)
 }
 
 static void
-run_guest(void *guest, tess_status status, const char *text)
+run_guest(void *guest, tess_status, const char *)
 {
-    (void)status;
-    (void)text;
     run_thread(use_session, guest);
 }
 

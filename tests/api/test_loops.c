@@ -236,9 +236,8 @@ Test(api_loops, an_array_tells_whether_it_is_in_a_loop_and_has_been_kept)
 }
 
 static void
-release_nothing(void *user)
+release_nothing(void *)
 {
-    (void)user;
 }
 
 // Breaking the promise shows that the memory is not read again.

@@ -8,9 +8,8 @@
 static int given_back;
 
 static void
-give_back(void *user)
+give_back(void *)
 {
-    (void)user;
     given_back++;
 }
 

@@ -116,9 +116,8 @@ Test(api_split, arrays_get_the_shape_that_they_have_together)
 }
 
 static bool
-along(const void *how, const tess_shape *from, const int64_t *at, int64_t *read)
+along(const void *how, const tess_shape *, const int64_t *at, int64_t *read)
 {
-    (void)from;
     read[0] = at[*(const int *)how];
     return true;
 }

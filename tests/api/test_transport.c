@@ -21,11 +21,8 @@ put(void *context, const int64_t *words, size_t count)
 }
 
 static void
-refuse_source(void *context, tess_array *source, void *user)
+refuse_source(void *, tess_array *, void *)
 {
-    (void)context;
-    (void)source;
-    (void)user;
     cr_assert_fail("the expression has no source");
 }
 

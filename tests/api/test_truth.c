@@ -16,16 +16,14 @@ static const unsigned char truth[COUNT] = {0, 1, 1, 1, 0, 1, 1, 0, 0, 1, 1, 1};
 typedef tess_array *operation(tess_array *x, tess_array *y);
 
 static tess_array *
-itself(tess_array *x, tess_array *y)
+itself(tess_array *x, tess_array *)
 {
-    (void)y;
     return x;
 }
 
 static tess_array *
-part(tess_array *x, tess_array *y)
+part(tess_array *x, tess_array *)
 {
-    (void)y;
     return tess_slice(x, TESS_INDEX(TESS_RANGE(TESS_OPEN, 0, -2)));
 }
 
@@ -36,9 +34,8 @@ choice(tess_array *x, tess_array *y)
 }
 
 static tess_array *
-repeated(tess_array *x, tess_array *y)
+repeated(tess_array *x, tess_array *)
 {
-    (void)y;
     return tess_rechunk(tess_broadcast_to(x, TESS_SHAPE(3, COUNT)), TESS_CHUNKS(2, 5));
 }
 

@@ -14,7 +14,7 @@
 
 enum { THREADS = 8, MILLISECOND = 1000000 };
 
-static _Thread_local int64_t cpu_ns;
+static thread_local int64_t cpu_ns;
 static pthread_mutex_t mutex = PTHREAD_MUTEX_INITIALIZER;
 static pthread_cond_t condition = PTHREAD_COND_INITIALIZER;
 static int counter;

@@ -4,7 +4,6 @@
 // percentile() gives them), and how numbers are written.
 
 #include <math.h>
-#include <stdbool.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>

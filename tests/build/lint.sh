@@ -9,7 +9,7 @@
 set -eu
 
 source=$(cd "$(dirname "$0")/../.." && pwd)
-for tool in clang clang-tidy-19 git; do
+for tool in clang clang-tidy-22 git; do
     command -v "$tool" >/dev/null 2>&1 || exit 77
 done
 place=$(mktemp -d)

@@ -61,12 +61,11 @@ damage(struct vandal *vandal, const void *data)
 }
 
 static int
-look(void *context, bool to_server, zmq_msg_t *frames, int count)
+look(void *context, bool, zmq_msg_t *frames, int count)
 {
     struct vandal *vandal = context;
     struct tsi_message message;
     const void *data = NULL;
-    (void)to_server;
     for (int i = 0; i < count && data == NULL; i++) {
         if (tsi_message_decode(zmq_msg_data(&frames[i]), zmq_msg_size(&frames[i]), &vandal->scratch,
                                &message, NULL) != TESS_OK) {

@@ -39,13 +39,12 @@ long_program(tess_session *session)
 }
 
 static void
-expect_refusal(const struct test_cluster *cluster, tess_session *session, const char *what)
+expect_refusal(const struct test_cluster *, tess_session *session, const char *what)
 {
     double out;
     tess_array *sum =
         tess_sum(tess_ones(session, TESS_SHAPE(10), TESS_CHUNKS_AUTO, TESS_F64), TESS_AXES_ALL);
     const tess_status status = tess_compute(sum, &out, sizeof out);
-    (void)cluster;
     test_check(status == TESS_ECONNECT && strstr(tess_session_error(session), what) != NULL,
                "instead of a refusal: %s: %s", tess_status_name(status),
                tess_session_error(session));

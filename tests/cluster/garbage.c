@@ -321,10 +321,8 @@ static struct recorder recorder = {.lock = PTHREAD_MUTEX_INITIALIZER};
 // Records what members say, and repeats it on their own connections, but for what ends or begins
 // the membership.
 static int
-record(void *context, bool to_server, zmq_msg_t *frames, int count)
+record(void *, bool to_server, zmq_msg_t *frames, int)
 {
-    (void)context;
-    (void)count;
     const size_t bytes = zmq_msg_size(&frames[0]);
     const unsigned char *frame = zmq_msg_data(&frames[0]);
     if (!to_server || bytes < 16 || bytes > sizeof recorder.records[0].bytes) {

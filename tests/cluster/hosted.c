@@ -20,9 +20,8 @@ static atomic_int wish;
 static tess_worker_options options;
 
 static tess_worker_wish
-ask(void *user)
+ask(void *)
 {
-    (void)user;
     return (tess_worker_wish)atomic_load(&wish);
 }
 

@@ -74,9 +74,8 @@ check_retries(const char *where, int64_t retries, tess_status status, int most_r
 }
 
 static tess_worker_wish
-ask(void *user)
+ask(void *)
 {
-    (void)user;
     return (tess_worker_wish)atomic_load(&wish);
 }
 

@@ -84,10 +84,9 @@ take_box(const tess_box *before, tess_box *box)
 }
 
 static void *
-take(tess_task *task, size_t bytes)
+take(tess_task *, size_t bytes)
 {
     void *memory = NULL;
-    (void)task;
     if (bytes > WORKSPACE_BYTES || taken_count == TAKEN_MAX ||
         posix_memalign(&memory, 64, bytes) != 0) {
         return NULL;
@@ -96,19 +95,16 @@ take(tess_task *task, size_t bytes)
 }
 
 static tess_status
-fail(tess_task *task, tess_status status, const char *format, ...)
+fail(tess_task *, tess_status status, const char *, ...)
 {
-    (void)task;
-    (void)format;
     return status;
 }
 
 static int asked; // whether the task is cancelled, which it is after a while
 
 static bool
-is_cancelled(const tess_task *task)
+is_cancelled(const tess_task *)
 {
-    (void)task;
     return ++asked > 1000;
 }
 

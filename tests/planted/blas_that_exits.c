@@ -11,9 +11,8 @@
 void openblas_set_num_threads(int threads);
 
 void
-openblas_set_num_threads(int threads)
+openblas_set_num_threads(int)
 {
-    (void)threads;
 }
 
 void

@@ -28,9 +28,9 @@ tess_status __wrap_tsi_team_for(int64_t count, tsi_team_step *step, void *contex
                                 struct tsi_error *error);
 
 // Of the task that this thread runs.
-static _Thread_local int looks;
-static _Thread_local int tiles;
-static _Thread_local bool is_wanted;
+static thread_local int looks;
+static thread_local int tiles;
+static thread_local bool is_wanted;
 
 static enum held_work
 work_of(const struct tsi_chunk_op *op)

@@ -28,9 +28,8 @@ fibonacci(tess_request *request)
 }
 
 static tess_status
-stubborn(tess_request *request)
+stubborn(tess_request *)
 {
-    (void)request;
     sleep(3600);
     return TESS_OK;
 }

@@ -9,7 +9,6 @@
 //
 // It stands before libzmq by the linker's --wrap (tests/cluster.cmake).
 
-#include <stdbool.h>
 #include <stdlib.h>
 #include <string.h>
 #include <zmq.h>

@@ -30,9 +30,8 @@ linger(tess_task *task)
 }
 
 static tess_status
-write_nothing(tess_task *task)
+write_nothing(tess_task *)
 {
-    (void)task;
     return TESS_OK;
 }
 

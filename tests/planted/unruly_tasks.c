@@ -18,9 +18,8 @@ third_time(tess_request *request)
 }
 
 static tess_status
-die(tess_request *request)
+die(tess_request *)
 {
-    (void)request;
     _exit(3);
 }
 

@@ -157,11 +157,8 @@ talk_to_the_scheduler(void)
 static int fetch_failures;
 
 static void
-count_failure(void *context, tsi_key key, uint32_t peer, struct tsi_buf *chunk, const char *text)
+count_failure(void *, tsi_key, uint32_t, struct tsi_buf *chunk, const char *text)
 {
-    (void)context;
-    (void)key;
-    (void)peer;
     require(chunk == NULL && text != NULL, "a stranger got a chunk");
     fetch_failures++;
 }

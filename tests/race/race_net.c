@@ -15,10 +15,9 @@ enum { THREADS = 4, TIMES = 200 };
 static atomic_int failures;
 
 static void *
-come_and_go(void *argument)
+come_and_go(void *)
 {
     const struct tsi_connection connection = {.address = "ipc:///tmp/nobody"};
-    (void)argument;
     for (int i = 0; i < TIMES; i++) {
         struct tsi_error error = {.status = TESS_OK};
         struct tsi_net *net = tsi_net_new(&connection, NULL, &error);

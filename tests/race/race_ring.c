@@ -19,9 +19,8 @@ static atomic_int failures;
 static atomic_int left = NUMBERS;
 
 static void *
-take(void *argument)
+take(void *)
 {
-    (void)argument;
     uint32_t last = 0;
     uint32_t number = 0;
     while (atomic_load(&left) > 0) {

@@ -71,7 +71,7 @@ compute(tess_array *x, void *out)
 int
 main(void)
 {
-    static _Alignas(double) unsigned char results[2][BYTES];
+    static alignas(double) unsigned char results[2][BYTES];
     tess_session *sessions[2];
     tess_array *cases[2][CASES];
     int failures = 0;

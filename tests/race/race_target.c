@@ -37,9 +37,8 @@ lead_to(const char *to)
 }
 
 static void *
-swap(void *argument)
+swap(void *)
 {
-    (void)argument;
     while (!atomic_load(&is_over)) {
         lead_to(outside);
         lead_to(inside);

@@ -24,10 +24,8 @@ static atomic_bool closing;
 static sem_t done;
 
 static int
-find_demand(void *context, int active)
+find_demand(void *, int)
 {
-    (void)context;
-    (void)active;
     return closing ? THREADS : pending;
 }
 
@@ -61,9 +59,8 @@ run_tasks(void (*function)(void), int count)
 }
 
 static tess_status
-count_call(void *counts, int64_t index, struct tsi_error *error)
+count_call(void *counts, int64_t index, struct tsi_error *)
 {
-    (void)error;
     ((int *)counts)[index]++;
     sched_yield();
     return TESS_OK;
@@ -87,9 +84,8 @@ nest_loops(void)
 }
 
 static tess_status
-fail_some(void *context, int64_t index, struct tsi_error *error)
+fail_some(void *, int64_t index, struct tsi_error *error)
 {
-    (void)context;
     sched_yield();
     return index % 6 == 5 ? tsi_error_set(error, TESS_EIO, "step %d", (int)index) : TESS_OK;
 }
@@ -103,10 +99,8 @@ fail_loop(void)
 }
 
 static tess_status
-meet(void *barrier, int64_t index, struct tsi_error *error)
+meet(void *barrier, int64_t, struct tsi_error *)
 {
-    (void)index;
-    (void)error;
     pthread_barrier_wait(barrier);
     return TESS_OK;
 }
@@ -132,9 +126,8 @@ static struct ranking ranking;
 
 // The owner waits in the first step, which leaves the second one to the helper.
 static tess_status
-check_rank(void *rank, int64_t index, struct tsi_error *error)
+check_rank(void *rank, int64_t index, struct tsi_error *)
 {
-    (void)error;
     if (index == 0) {
         pthread_barrier_wait(&ranking.started);
     } else {

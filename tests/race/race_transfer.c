@@ -41,9 +41,8 @@ require(bool holds, const char *what)
 }
 
 static void
-take(void *context, tsi_key key, uint32_t peer, struct tsi_buf *chunk, const char *text)
+take(void *, tsi_key key, uint32_t peer, struct tsi_buf *chunk, const char *text)
 {
-    (void)context;
     require(peer >= PEER || chunk == NULL, "a chunk from nobody");
     if (chunk == NULL) {
         failed++;

@@ -151,9 +151,8 @@ static size_t watched_chars;
 // A core found one of its own invariants broken. A handler may do no more than write, but for the
 // tiny case nothing else is at work that could be disturbed.
 static void
-on_abort(int signal)
+on_abort(int)
 {
-    (void)signal;
     if (watched->config.search != NULL) {
         sim_exhaust_tell(watched->config.search);
         fflush(stdout);

@@ -5,8 +5,6 @@
 #ifndef TSI_SIM_FAULT_H
 #define TSI_SIM_FAULT_H
 
-#include <stdbool.h>
-
 // What may go wrong in this run.
 struct sim_faults {
     bool crash;         // workers die and are seen to

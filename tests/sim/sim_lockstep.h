@@ -6,7 +6,6 @@
 #ifndef TSI_SIM_LOCKSTEP_H
 #define TSI_SIM_LOCKSTEP_H
 
-#include <stdbool.h>
 #include <stdint.h>
 
 #include "engine/base/vec.h"

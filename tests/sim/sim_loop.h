@@ -5,7 +5,6 @@
 #ifndef TSI_SIM_LOOP_H
 #define TSI_SIM_LOOP_H
 
-#include <stdbool.h>
 #include <stdint.h>
 
 struct sim_client;

@@ -48,9 +48,8 @@ struct trial {
 };
 
 static struct tsi_estimate_crew
-get_crew(struct tsi_backend *backend)
+get_crew(struct tsi_backend *)
 {
-    (void)backend;
     return crew;
 }
 

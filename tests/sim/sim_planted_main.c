@@ -31,7 +31,7 @@ static const struct {
 #undef MISTAKE
 };
 
-_Noreturn static void
+[[noreturn]] static void
 run_all(enum tsi_planted planted, int output)
 {
     tsi_planted = planted;

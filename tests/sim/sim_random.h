@@ -5,7 +5,6 @@
 #ifndef TSI_SIM_RANDOM_H
 #define TSI_SIM_RANDOM_H
 
-#include <stdbool.h>
 #include <stdint.h>
 
 struct sim_random {

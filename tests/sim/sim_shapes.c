@@ -39,16 +39,14 @@ sum_of_rows_at(tess_array *x, int64_t i)
 }
 
 static tess_array *
-elementwise(tess_array *x, int64_t n)
+elementwise(tess_array *x, int64_t)
 {
-    (void)n;
     return tess_add(x, tess_sqrt(x));
 }
 
 static tess_array *
-broadcast(tess_array *x, int64_t n)
+broadcast(tess_array *x, int64_t)
 {
-    (void)n;
     return tess_subtract(x, tess_mean(x, TESS_AXIS(0)));
 }
 
@@ -69,16 +67,14 @@ fan_out(tess_array *x, int64_t n)
 }
 
 static tess_array *
-total(tess_array *x, int64_t n)
+total(tess_array *x, int64_t)
 {
-    (void)n;
     return tess_sum(x, TESS_AXES_ALL);
 }
 
 static tess_array *
-two_reductions(tess_array *x, int64_t n)
+two_reductions(tess_array *x, int64_t)
 {
-    (void)n;
     return tess_add(tess_sum(x, TESS_AXIS(0)), tess_max(x, TESS_AXIS(1)));
 }
 
@@ -101,37 +97,32 @@ gather(tess_array *x, int64_t n)
 }
 
 static tess_array *
-transpose(tess_array *x, int64_t n)
+transpose(tess_array *x, int64_t)
 {
-    (void)n;
     return tess_add(x, tess_transpose(x, TESS_REVERSED));
 }
 
 static tess_array *
-matmul(tess_array *x, int64_t n)
+matmul(tess_array *x, int64_t)
 {
-    (void)n;
     return tess_matmul(x, x);
 }
 
 static tess_array *
-gram(tess_array *x, int64_t n)
+gram(tess_array *x, int64_t)
 {
-    (void)n;
     return tess_matmul(tess_transpose(x, TESS_REVERSED), x);
 }
 
 static tess_array *
-stencil(tess_array *x, int64_t n)
+stencil(tess_array *x, int64_t)
 {
-    (void)n;
     return tess_add(tess_roll(x, 1, 0), tess_moving_sum(tess_roll(x, -1, 1), 1, 0));
 }
 
 static tess_array *
-scan(tess_array *x, int64_t n)
+scan(tess_array *x, int64_t)
 {
-    (void)n;
     return tess_cumsum(x, 0);
 }
 

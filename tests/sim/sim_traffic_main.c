@@ -227,9 +227,8 @@ static const struct job {
 };
 
 static struct tsi_estimate_crew
-get_crew(struct tsi_backend *backend)
+get_crew(struct tsi_backend *)
 {
-    (void)backend;
     return crew;
 }
 

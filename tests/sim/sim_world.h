@@ -11,7 +11,6 @@
 #ifndef TSI_SIM_WORLD_H
 #define TSI_SIM_WORLD_H
 
-#include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
 
@@ -366,7 +365,7 @@ struct sim_event *sim_pop(struct sim_world *world);
 void sim_postpone(struct sim_world *world, struct sim_event *event, uint64_t time);
 void sim_trace(struct sim_world *world, const char *format, ...)
     __attribute__((format(printf, 2, 3)));
-_Noreturn void sim_fail(struct sim_world *world, const char *format, ...)
+[[noreturn]] void sim_fail(struct sim_world *world, const char *format, ...)
     __attribute__((format(printf, 2, 3)));
 // Makes an abort of a core show the trace of `world`.
 void sim_watch(const struct sim_world *world);

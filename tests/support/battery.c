@@ -7,7 +7,6 @@
 #include "tests/support/battery.h"
 
 #include <math.h>
-#include <stdbool.h>
 #include <string.h>
 
 #define ENOUGH 10.0 // that a class expects

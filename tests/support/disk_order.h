@@ -7,8 +7,6 @@
 #ifndef TESS_TEST_DISK_ORDER_H
 #define TESS_TEST_DISK_ORDER_H
 
-#include <stdbool.h>
-
 struct disk_order {
     int writes;
     int names;       // that files got by being renamed

@@ -5,8 +5,6 @@
 #ifndef TESS_TEST_EVAL_H
 #define TESS_TEST_EVAL_H
 
-#include <stdbool.h>
-
 #include "tessera/array.h"
 
 // Writes the elements of `x` to `out`, tess_array_bytes(x) bytes in C order. False if `x` is

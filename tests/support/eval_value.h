@@ -5,7 +5,6 @@
 #ifndef TESS_TEST_EVAL_VALUE_H
 #define TESS_TEST_EVAL_VALUE_H
 
-#include <stdbool.h>
 #include <stdint.h>
 
 #include "engine/base/op.h"

@@ -7,7 +7,6 @@
 #ifndef TSI_SUPPORT_EXEC_CASE_H
 #define TSI_SUPPORT_EXEC_CASE_H
 
-#include <stdbool.h>
 #include <stdint.h>
 
 #include "tests/support/serial.h"

@@ -5,8 +5,6 @@
 #ifndef TESS_TEST_GROUP_H
 #define TESS_TEST_GROUP_H
 
-#include <stdbool.h>
-
 #include "tests/support/processes.h"
 
 struct test_group {

@@ -15,7 +15,6 @@
 #define TESS_TEST_HELD_TASK_H
 
 #include <stdatomic.h>
-#include <stdbool.h>
 
 // Kinds of work with a loop of their own, and the last chunk of all that is made of elements.
 enum held_work {

@@ -5,7 +5,6 @@
 #ifndef TESS_TEST_KERNEL_CASE_H
 #define TESS_TEST_KERNEL_CASE_H
 
-#include <stdbool.h>
 #include <stdint.h>
 
 #include "tessera/dtype.h"

@@ -6,8 +6,6 @@
 #ifndef TESTS_SUPPORT_NAMED_FILES_H
 #define TESTS_SUPPORT_NAMED_FILES_H
 
-#include <stdbool.h>
-
 extern bool are_all_named;
 
 #endif

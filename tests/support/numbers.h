@@ -7,7 +7,6 @@
 #ifndef TESS_TEST_NUMBERS_H
 #define TESS_TEST_NUMBERS_H
 
-#include <stdbool.h>
 #include <stdint.h>
 
 // Element (i, j) of a square of n × n.

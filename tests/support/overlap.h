@@ -6,7 +6,6 @@
 #ifndef TESS_TEST_OVERLAP_H
 #define TESS_TEST_OVERLAP_H
 
-#include <stdbool.h>
 #include <stdint.h>
 #include <stdio.h>
 

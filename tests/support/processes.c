@@ -67,11 +67,8 @@ show_logs(void)
 }
 
 static int
-remove_one(const char *path, const struct stat *info, int kind, struct FTW *walk)
+remove_one(const char *path, const struct stat *, int, struct FTW *)
 {
-    (void)info;
-    (void)kind;
-    (void)walk;
     return remove(path);
 }
 

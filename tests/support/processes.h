@@ -8,7 +8,6 @@
 #ifndef TESS_TEST_PROCESSES_H
 #define TESS_TEST_PROCESSES_H
 
-#include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
 #include <sys/types.h>

@@ -6,7 +6,6 @@
 #ifndef TESS_TEST_PROGRAM_BUILD_H
 #define TESS_TEST_PROGRAM_BUILD_H
 
-#include <stdbool.h>
 #include <stdint.h>
 
 #include "engine/program/program.h"

@@ -6,7 +6,6 @@
 #include "tests/support/programs.h"
 
 #include <dirent.h>
-#include <stdbool.h>
 #include <stdlib.h>
 #include <string.h>
 #include <unistd.h>

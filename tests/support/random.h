@@ -6,7 +6,6 @@
 #ifndef TESS_TEST_RANDOM_H
 #define TESS_TEST_RANDOM_H
 
-#include <stdbool.h>
 #include <stdint.h>
 
 struct test_random {

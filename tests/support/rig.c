@@ -214,10 +214,9 @@ test_rig_mend(struct test_rig *rig, int worker)
 }
 
 void
-test_rig_settle(struct test_rig *rig)
+test_rig_settle(struct test_rig *)
 {
     const uint64_t end = test_now_ms() + SETTLE_MS;
-    (void)rig;
     for (;;) {
         const int joined = test_log_count("scheduler.log", "worker joined") - joined_before;
         const int left = test_log_count("scheduler.log", "worker left") - left_before;

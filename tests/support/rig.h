@@ -7,8 +7,6 @@
 #ifndef TESS_TEST_RIG_H
 #define TESS_TEST_RIG_H
 
-#include <stdbool.h>
-
 #include "tests/support/processes.h"
 #include "tests/support/relay.h"
 

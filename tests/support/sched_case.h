@@ -17,7 +17,6 @@
 #ifndef TSI_SUPPORT_SCHED_CASE_H
 #define TSI_SUPPORT_SCHED_CASE_H
 
-#include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
 

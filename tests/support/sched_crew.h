@@ -8,6 +8,6 @@
 #include "tests/support/sched_case.h"
 
 // Stops the test with a word on what is wrong.
-_Noreturn void sched_case_stop(const char *what);
+[[noreturn]] void sched_case_stop(const char *what);
 
 #endif

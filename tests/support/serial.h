@@ -13,8 +13,6 @@
 #ifndef TSI_SUPPORT_SERIAL_H
 #define TSI_SUPPORT_SERIAL_H
 
-#include <stdbool.h>
-
 #include "engine/exec/exec.h"
 #include "engine/program/program.h"
 

@@ -6,7 +6,6 @@
 #ifndef TESS_TEST_TAP_H
 #define TESS_TEST_TAP_H
 
-#include <stdbool.h>
 #include <stddef.h>
 
 // Called with each frame that passes in either direction, from several threads at once.

@@ -23,7 +23,6 @@
 #ifndef TSI_SUPPORT_WORKER_CASE_H
 #define TSI_SUPPORT_WORKER_CASE_H
 
-#include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
 

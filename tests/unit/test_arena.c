@@ -5,7 +5,6 @@
 #include "engine/base/arena.h"
 
 #include <criterion/criterion.h>
-#include <stdalign.h>
 #include <stdint.h>
 #include <string.h>
 

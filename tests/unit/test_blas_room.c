@@ -28,10 +28,9 @@ static int mapped;
 static atomic_int missed; // where the real one would try again for ever
 
 static void *
-take(int place)
+take(int)
 {
     void *pages = NULL;
-    (void)place;
     pthread_mutex_lock(&mutex);
     for (int i = 0; i <= mapped && pages == NULL; i++) {
         if (i == mapped) {
@@ -75,9 +74,8 @@ leave(uint64_t bytes)
 }
 
 static void *
-multiply(void *argument)
+multiply(void *)
 {
-    (void)argument;
     for (int i = 0; i < ROUNDS; i++) {
         cr_assert(tsi_blas_room_enter());
         void *const buffer = take(0);

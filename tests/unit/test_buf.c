@@ -6,7 +6,6 @@
 
 #include <criterion/criterion.h>
 #include <pthread.h>
-#include <stdbool.h>
 #include <string.h>
 
 #include "engine/base/memory.h"

@@ -114,10 +114,9 @@ static struct survey {
 } surveyed;
 
 static int
-note_entry(const char *path, const struct stat *info, int kind, struct FTW *place)
+note_entry(const char *path, const struct stat *, int kind, struct FTW *place)
 {
     char text[TEXT_MAX];
-    (void)info;
     const size_t count = kind == FTW_F ? read_path(path, text) : 0;
     surveyed.digest += tsi_checksum(path, strlen(path)) * (tsi_checksum(text, count) | 1);
     surveyed.hidden_count += path[place->base] == '.';

@@ -42,10 +42,8 @@ static char why[512];
 static bool was_cut;
 
 static void
-note(void *context, tsi_key key, uint32_t from, struct tsi_buf *chunk, const char *text)
+note(void *, tsi_key key, uint32_t, struct tsi_buf *chunk, const char *text)
 {
-    (void)context;
-    (void)from;
     reports++;
     reported = key;
     landed = chunk != NULL ? chunk->data : NULL;

@@ -30,10 +30,8 @@ static unsigned char sent[SEGMENTS * SEGMENT];
 static struct tsi_buf *received;
 
 static void
-note(void *context, tsi_key key, uint32_t from, struct tsi_buf *chunk, const char *text)
+note(void *, tsi_key key, uint32_t, struct tsi_buf *chunk, const char *text)
 {
-    (void)context;
-    (void)from;
     cr_assert(chunk != NULL, "chunk %u: %s", tsi_key_task(key), text);
     received = chunk;
 }

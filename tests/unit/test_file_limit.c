@@ -22,9 +22,8 @@
 static atomic_int heard;
 
 static void
-hear(int number)
+hear(int)
 {
-    (void)number;
     heard++;
 }
 

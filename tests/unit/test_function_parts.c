@@ -15,32 +15,27 @@ static int64_t cancelled_at = INT64_MAX;
 static size_t taken_bytes;
 
 static void *
-take_nothing(tess_task *task, size_t bytes)
+take_nothing(tess_task *, size_t bytes)
 {
-    (void)task;
     taken_bytes = bytes;
     return NULL;
 }
 
 static bool
-is_cancelled(const tess_task *task)
+is_cancelled(const tess_task *)
 {
-    (void)task;
     return done >= cancelled_at;
 }
 
 static int
-demand_nothing(void *context, int active)
+demand_nothing(void *, int)
 {
-    (void)context;
-    (void)active;
     return 0;
 }
 
 static void
-count_items(const void *context, struct tsi_part *part)
+count_items(const void *, struct tsi_part *part)
 {
-    (void)context;
     done += part->end - part->first;
 }
 

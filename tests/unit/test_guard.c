@@ -72,9 +72,8 @@ Test(guard, the_signal_is_given_back)
 }
 
 static void
-handle(int number)
+handle(int)
 {
-    (void)number;
 }
 
 Test(guard, a_program_keeps_its_own_handler)

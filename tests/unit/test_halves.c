@@ -17,25 +17,21 @@ struct matrix {
 };
 
 static void *
-take(tess_task *task, size_t bytes)
+take(tess_task *, size_t bytes)
 {
-    static _Alignas(64) char workspace[WORKSPACE_BYTES];
-    (void)task;
+    static alignas(64) char workspace[WORKSPACE_BYTES];
     return bytes <= sizeof workspace ? workspace : NULL;
 }
 
 static tess_status
-fail(tess_task *task, tess_status status, const char *format, ...)
+fail(tess_task *, tess_status status, const char *, ...)
 {
-    (void)task;
-    (void)format;
     return status;
 }
 
 static bool
-is_cancelled(const tess_task *task)
+is_cancelled(const tess_task *)
 {
-    (void)task;
     return false;
 }
 

@@ -11,7 +11,7 @@
 #define BYTES ((size_t)SIDE * SIDE * 8 * 2)
 
 static uint8_t in[BYTES];
-static _Alignas(64) uint8_t out[BYTES];
+static alignas(64) uint8_t out[BYTES];
 static uint8_t wanted[BYTES];
 
 struct steps {

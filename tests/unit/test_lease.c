@@ -36,9 +36,8 @@ static uint64_t now;  // of the lender
 static bool is_later; // no chunk is there yet
 
 static struct tsi_buf *
-look_up(void *context, tsi_key key, const char **text)
+look_up(void *, tsi_key key, const char **text)
 {
-    (void)context;
     *text = is_later ? tsi_server_later : "none";
     return !is_later && key < CHUNKS && chunks[key] != NULL ? tsi_buf_ref(chunks[key]) : NULL;
 }

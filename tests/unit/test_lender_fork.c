@@ -19,10 +19,8 @@
 #define ENDPOINT "ipc:///somewhere"
 
 static struct tsi_buf *
-have_nothing(void *context, tsi_key key, const char **text)
+have_nothing(void *, tsi_key, const char **text)
 {
-    (void)context;
-    (void)key;
     *text = "none";
     return NULL;
 }

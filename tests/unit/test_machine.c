@@ -8,7 +8,6 @@
 #include <criterion/criterion.h>
 #include <inttypes.h>
 #include <sched.h>
-#include <stdbool.h>
 #include <string.h>
 #include <sys/mman.h>
 #include <sys/resource.h>

@@ -44,7 +44,7 @@ static void
 check(tsi_matmul_part_loop *loop, const struct tsi_kernel_stack *one)
 {
     enum { ROWS = TSI_MATMUL_PART_ROWS, COLUMNS = TSI_MATMUL_PART_COLUMNS };
-    static _Alignas(64) double left[ROWS * TSI_MATMUL_DEPTH], right[COLUMNS * TSI_MATMUL_DEPTH];
+    static alignas(64) double left[ROWS * TSI_MATMUL_DEPTH], right[COLUMNS * TSI_MATMUL_DEPTH];
     const size_t bytes = tess_dtype_bytes(one->dtype) * M * N;
     memcpy(c, before, sizeof c);
 

@@ -440,12 +440,6 @@ Test(message, a_refusal_of_another_version_is_readable)
     cr_assert(message.type == TSI_MESSAGE_REFUSE && message.refuse.status == TESS_EVERSION);
     cr_assert(strcmp(message.refuse.text, "version 99 is needed") == 0);
 
-    out.bytes[2] = 9; // whose schedulers do not name their release
-    cr_assert(decode(out.bytes, out.count, &message, &error) == TESS_EVERSION);
-    cr_assert(strcmp(message.refuse.text,
-                     "the scheduler has Tessera 0.5.0, and says: version 99 is needed") == 0);
-
-    out.bytes[2] = 99;
     out.bytes[16] = 200; // a status that only the other side knows
     cr_assert(decode(out.bytes, out.count, &message, &error) == TESS_EVERSION);
     cr_assert(message.refuse.status == TESS_EVERSION);

@@ -241,9 +241,8 @@ Test(pages, there_is_room_for_what_is_kept_but_not_for_more_than_is_expected)
 }
 
 static void *
-take_one(void *unused)
+take_one(void *)
 {
-    (void)unused;
     tsi_pages_may_wait();
     return tsi_pages_take(2 * MIB);
 }

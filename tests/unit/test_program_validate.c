@@ -60,7 +60,7 @@ struct patch {
 
 #define PATCH(field, ...)                                                                          \
     {                                                                                              \
-        &(field), sizeof(field), &(__typeof__(field))                                              \
+        &(field), sizeof(field), &(typeof(field))                                                  \
         {                                                                                          \
             __VA_ARGS__                                                                            \
         }                                                                                          \

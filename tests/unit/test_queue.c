@@ -60,11 +60,8 @@ draw(struct world *world, int64_t most)
 }
 
 static void
-ignore_kept(void *context, uint64_t token, bool is_held)
+ignore_kept(void *, uint64_t, bool)
 {
-    (void)context;
-    (void)token;
-    (void)is_held;
 }
 
 static struct tsi_queue *

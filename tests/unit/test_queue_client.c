@@ -119,11 +119,8 @@ disconnect_caller(struct world *world, int caller, bool is_clean)
 }
 
 static void
-ignore_kept(void *context, uint64_t token, bool is_held)
+ignore_kept(void *, uint64_t, bool)
 {
-    (void)context;
-    (void)token;
-    (void)is_held;
 }
 
 static void

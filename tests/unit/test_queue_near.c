@@ -126,11 +126,8 @@ replace_process(struct world *world, int process)
 }
 
 static void
-ignore_kept(void *context, uint64_t token, bool is_held)
+ignore_kept(void *, uint64_t, bool)
 {
-    (void)context;
-    (void)token;
-    (void)is_held;
 }
 
 static void

@@ -20,11 +20,8 @@ static uint64_t handed_over[SECOND + 1]; // bits of ids, by peer
 static int refusals;
 
 static void
-ignore_kept(void *context, uint64_t token, bool is_held)
+ignore_kept(void *, uint64_t, bool)
 {
-    (void)context;
-    (void)token;
-    (void)is_held;
 }
 
 static struct tsi_queue *
@@ -51,11 +48,10 @@ end(void)
 TestSuite(queue_result, .init = begin, .fini = end);
 
 static bool
-deliver(void *context, uint32_t peer, const struct tsi_put *notes)
+deliver(void *, uint32_t peer, const struct tsi_put *notes)
 {
     struct tsi_take take = tsi_take_of(notes->bytes, notes->count);
     struct tsi_note note;
-    (void)context;
     while (tsi_note_take(&take, &note)) {
         handed_over[peer] |= note.kind == TSI_NOTE_HOLD ? UINT64_C(1) << note.id : 0;
         refusals += note.kind == TSI_NOTE_REFUSED ? 1 : 0;

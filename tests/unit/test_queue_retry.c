@@ -30,9 +30,8 @@ struct world {
 };
 
 static uint32_t
-worker_of(void *context, uint32_t runner)
+worker_of(void *, uint32_t runner)
 {
-    (void)context;
     return 1 + (runner - 1) % WORKERS;
 }
 

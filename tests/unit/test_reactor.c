@@ -187,9 +187,8 @@ wake_soon(void)
 }
 
 static void
-ignore_signal(int number)
+ignore_signal(int)
 {
-    (void)number;
 }
 
 // A signal that is nobody's ends the wait, and the loop waits again.

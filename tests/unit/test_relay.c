@@ -80,19 +80,17 @@ cut(struct cable *cable)
 }
 
 static void
-send_to(void *context, uint32_t peer, const struct tsi_relayed *message)
+send_to(void *, uint32_t peer, const struct tsi_relayed *message)
 {
     struct member *member = &members[peer];
-    (void)context;
     if (!member->is_lost) {
         put(message->kind == TSI_RELAYED_ANSWER ? &member->down : &member->control, message);
     }
 }
 
 static uint64_t
-queued_for(void *context, uint32_t peer)
+queued_for(void *, uint32_t peer)
 {
-    (void)context;
     return members[peer].down.bytes;
 }
 

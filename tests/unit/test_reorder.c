@@ -9,9 +9,8 @@
 #include "engine/storage/reorder.h"
 
 static tess_status
-append(void *text, struct tsi_span block, struct tsi_error *error)
+append(void *text, struct tsi_span block, struct tsi_error *)
 {
-    (void)error;
     memcpy(strchr(text, '\0'), block.data, block.bytes);
     return TESS_OK;
 }

@@ -17,9 +17,8 @@ enum { SLOTS = 300, CLIENT = 1, FIRST_WORKER = 2, WORKERS = 500 };
 static uint64_t quantities[SLOTS];
 
 static uint64_t
-measure(const struct tsi_sched *sched, uint32_t slot)
+measure(const struct tsi_sched *, uint32_t slot)
 {
-    (void)sched;
     return quantities[slot];
 }
 

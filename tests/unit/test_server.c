@@ -52,17 +52,15 @@ finish(void)
 TestSuite(server, .init = begin, .fini = finish);
 
 static void
-free_chunk(void *owner)
+free_chunk(void *)
 {
-    (void)owner;
     atomic_fetch_sub(&live, 1);
 }
 
 // A chunk for any key but one.
 static struct tsi_buf *
-look_up(void *context, tsi_key key, const char **text)
+look_up(void *, tsi_key key, const char **text)
 {
-    (void)context;
     if (is_later) {
         *text = tsi_server_later;
         return NULL;

@@ -197,8 +197,8 @@ Test(slab, past_the_page_cache_the_same_is_read)
 {
     enum { COUNT = 8, MOST = 200000 };
     static const size_t sizes[COUNT] = {1, 4095, 4096, 4097, 8192, 65537, 131072, MOST};
-    static _Alignas(4096) unsigned char data[MOST + 64];
-    static _Alignas(4096) unsigned char back[MOST + 128];
+    static alignas(4096) unsigned char data[MOST + 64];
+    static alignas(4096) unsigned char back[MOST + 128];
     struct test_random random = {11};
     struct tsi_slab *slab = open_as(UINT64_MAX, true);
     for (size_t i = 0; i < sizeof data; i++) {
@@ -227,8 +227,8 @@ Test(slab, what_went_through_the_page_cache_is_read_past_it_and_the_other_way)
 {
     enum { COUNT = 7, MOST = 70000 };
     static const size_t sizes[COUNT] = {1, 511, 4095, 4097, 8193, 65537, MOST};
-    static _Alignas(4096) unsigned char data[MOST];
-    static _Alignas(4096) unsigned char back[MOST];
+    static alignas(4096) unsigned char data[MOST];
+    static alignas(4096) unsigned char back[MOST];
     struct test_random random = {13};
     for (size_t i = 0; i < sizeof data; i++) {
         data[i] = (unsigned char)test_random_bits(&random);

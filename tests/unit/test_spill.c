@@ -17,9 +17,8 @@
 enum { CHUNKS = 6, BYTES = 3 * 4096 };
 
 static void
-nothing(void *context)
+nothing(void *)
 {
-    (void)context;
 }
 
 static struct tsi_spill_request ends[CHUNKS]; // by their numbers

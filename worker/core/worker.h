@@ -25,7 +25,6 @@
 #ifndef TSI_WORKER_H
 #define TSI_WORKER_H
 
-#include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
 

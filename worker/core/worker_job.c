@@ -11,6 +11,8 @@
 
 #include "engine/program/user.h"
 
+#include <stdckdint.h>
+
 struct tsi_worker_job *
 tsi_worker_job_find(const struct tsi_worker *worker, uint32_t number)
 {
@@ -155,7 +157,7 @@ even_bytes(const struct tsi_chunk_op *op)
 {
     const int64_t largest = tsi_grid_chunk_elements_max(&op->array);
     int64_t all = 0;
-    const bool is_even = !__builtin_mul_overflow(largest, (int64_t)op->task_count, &all) &&
+    const bool is_even = !ckd_mul(&all, largest, (int64_t)op->task_count) &&
                          all == tsi_grid_element_count(&op->array);
     return is_even ? tsi_chunk_op_bytes_max(op) : UINT64_MAX;
 }

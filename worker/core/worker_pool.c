@@ -5,7 +5,6 @@
 
 #include "worker/core/worker_pool.h"
 
-#include <stdalign.h>
 #include <string.h>
 
 #include "engine/base/memory.h"

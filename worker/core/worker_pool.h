@@ -6,7 +6,6 @@
 #ifndef TSI_WORKER_POOL_H
 #define TSI_WORKER_POOL_H
 
-#include <stdbool.h>
 #include <stddef.h>
 
 struct tsi_worker_block;

@@ -6,7 +6,6 @@
 #ifndef TSI_WORKER_QUEUE_H
 #define TSI_WORKER_QUEUE_H
 
-#include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
 

@@ -12,7 +12,6 @@
 #ifndef TSI_WORKER_STATE_H
 #define TSI_WORKER_STATE_H
 
-#include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
 

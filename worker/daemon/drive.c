@@ -10,7 +10,7 @@
 #include "engine/daemon/reactor.h"
 #include "worker/loop/loop.h"
 
-_Static_assert((int)TSI_WORKER_LOOP_ITEMS_MAX <= (int)TSI_REACTOR_ITEMS_MAX, "all can be watched");
+static_assert((int)TSI_WORKER_LOOP_ITEMS_MAX <= (int)TSI_REACTOR_ITEMS_MAX, "all can be watched");
 
 // Whoever signals all processes of a service reaches the worker directly and through its nanny:
 // that is one wish, not a second one.

@@ -6,8 +6,6 @@
 #ifndef TSI_WORKER_NANNY_H
 #define TSI_WORKER_NANNY_H
 
-#include <stdbool.h>
-
 #include "worker/daemon/options.h"
 
 // Whether this process is the child of a nanny.

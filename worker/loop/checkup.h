@@ -6,7 +6,6 @@
 #ifndef TSI_WORKER_LOOP_CHECKUP_H
 #define TSI_WORKER_LOOP_CHECKUP_H
 
-#include <stdbool.h>
 #include <stdint.h>
 
 #include "engine/base/error.h"

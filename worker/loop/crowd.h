@@ -6,7 +6,6 @@
 #ifndef TSI_WORKER_LOOP_CROWD_H
 #define TSI_WORKER_LOOP_CROWD_H
 
-#include <stdbool.h>
 #include <stdint.h>
 
 #include "engine/base/limits.h"

@@ -7,7 +7,6 @@
 #define TSI_WORKER_LOOP_INTERPRETER_H
 
 #include <stdatomic.h>
-#include <stdbool.h>
 #include <stdint.h>
 
 #include "engine/base/clock.h"

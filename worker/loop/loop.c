@@ -346,16 +346,14 @@ tsi_worker_loop_turn(struct tsi_worker_loop *loop)
 }
 
 static void
-release_chunk(void *context, void *handle)
+release_chunk(void *, void *handle)
 {
-    (void)context;
     tsi_buf_unref(handle);
 }
 
 static void
-release_program(void *context, const struct tsi_program *program)
+release_program(void *, const struct tsi_program *program)
 {
-    (void)context;
     tsi_program_free((struct tsi_program *)(uintptr_t)program);
 }
 

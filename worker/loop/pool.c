@@ -177,10 +177,9 @@ run_some(struct tsi_pool *pool, struct thread *thread)
 }
 
 static int
-find_demand(void *context, int active)
+find_demand(void *context, int)
 {
     const struct tsi_pool *pool = context;
-    (void)active;
     return pool->closing ? TSI_THREADS_MAX
                          : (int)tsi_number_larger(tsi_ring_count(&pool->attempts.ring),
                                                   tsi_discards_demand(&pool->attempts.discards));

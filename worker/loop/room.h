@@ -7,7 +7,6 @@
 #ifndef TSI_WORKER_LOOP_ROOM_H
 #define TSI_WORKER_LOOP_ROOM_H
 
-#include <stdbool.h>
 #include <stdint.h>
 
 #include "engine/base/error.h"

@@ -5,7 +5,6 @@
 #ifndef TSI_WORKER_LOOP_SETTINGS_H
 #define TSI_WORKER_LOOP_SETTINGS_H
 
-#include <stdbool.h>
 #include <stdint.h>
 #include <sys/types.h>
 

@@ -6,7 +6,6 @@
 #ifndef TSI_EXEC_FILE_BOX_H
 #define TSI_EXEC_FILE_BOX_H
 
-#include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
 

@@ -5,7 +5,6 @@
 #ifndef TSI_EXEC_OPERAND_H
 #define TSI_EXEC_OPERAND_H
 
-#include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
 

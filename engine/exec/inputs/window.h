@@ -5,7 +5,6 @@
 #ifndef TSI_EXEC_WINDOW_H
 #define TSI_EXEC_WINDOW_H
 
-#include <stdbool.h>
 #include <stdint.h>
 
 #include "engine/exec/inputs/operand.h"

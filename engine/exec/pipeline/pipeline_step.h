@@ -18,7 +18,7 @@ enum {
 // What each tile needs is in the first two lines of the cache: between two tiles their elements go
 // through it.
 struct tsi_step {
-    _Alignas(TSI_BUF_ALIGN) uint8_t code;
+    alignas(TSI_BUF_ALIGN) uint8_t code;
     uint8_t bytes; // of one element of the value
     uint8_t dtype;
     uint8_t term; // its place in the formula that is being drafted
@@ -61,7 +61,7 @@ struct tsi_step {
 // is waited for.
 struct tsi_pipeline_call {
     // Of whole tiles; NULL for all that is not such a map.
-    _Alignas(TSI_BUF_ALIGN) tsi_kernel_map *map;
+    alignas(TSI_BUF_ALIGN) tsi_kernel_map *map;
     union {
         struct {
             void *out;                  // NULL: where a direct pipeline writes

@@ -170,7 +170,7 @@ end_task(struct tsi_attempt_slot *slot, tess_status status)
     }
 }
 
-static _Thread_local atomic_int *volatile own_mark;
+static thread_local atomic_int *volatile own_mark;
 
 void
 tsi_attempts_mark_crash(void)

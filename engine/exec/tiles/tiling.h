@@ -5,7 +5,6 @@
 #ifndef TSI_EXEC_TILING_H
 #define TSI_EXEC_TILING_H
 
-#include <stdbool.h>
 #include <stdint.h>
 
 #include "engine/exec/run.h"

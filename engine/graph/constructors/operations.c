@@ -23,13 +23,13 @@ call(enum tsi_op op, struct tess_array *const *operands)
 }
 
 #define ENTRY_1(NAME, name)                                                                        \
-    tess_array *(tess_##name)(tess_array * x)                                                      \
+    tess_array *(tess_##name)(tess_array *x)                                                       \
     {                                                                                              \
         return call(TSI_OP_##NAME, (struct tess_array *[]){x});                                    \
     }
 
 #define ENTRY_2(NAME, name)                                                                        \
-    tess_array *(tess_##name)(tess_array * x, tess_array * y)                                      \
+    tess_array *(tess_##name)(tess_array *x, tess_array *y)                                        \
     {                                                                                              \
         return tsi_operand_is_number(x) || tsi_operand_is_number(y)                                \
                    ? tsi_operand_call_2(tess_##name, x, y)                                         \
@@ -37,7 +37,7 @@ call(enum tsi_op op, struct tess_array *const *operands)
     }
 
 #define ENTRY_3(NAME, name)                                                                        \
-    tess_array *(tess_##name)(tess_array * x, tess_array * y, tess_array * z)                      \
+    tess_array *(tess_##name)(tess_array *x, tess_array *y, tess_array *z)                         \
     {                                                                                              \
         return tsi_operand_is_number(y) || tsi_operand_is_number(z)                                \
                    ? tsi_operand_call_3(tess_##name, x, y, z)                                      \

@@ -105,7 +105,7 @@ tess_array *(tess_std)(tess_array *x, tess_axes axes, double ddof)
 }
 
 #define DEFINE(name, reduction)                                                                    \
-    tess_array *(tess_##name)(tess_array * x, tess_axes axes)                                      \
+    tess_array *(tess_##name)(tess_array *x, tess_axes axes)                                       \
     {                                                                                              \
         return reduce(TSI_REDUCE_##reduction, x, axes, 0.0);                                       \
     }

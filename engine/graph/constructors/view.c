@@ -9,8 +9,6 @@
 
 #include "engine/graph/constructors/view.h"
 
-#include <stdbool.h>
-
 #include "engine/graph/dtypes/cast.h"
 #include "engine/graph/dtypes/complex.h"
 #include "engine/graph/dtypes/half.h"

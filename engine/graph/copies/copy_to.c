@@ -224,11 +224,10 @@ find_substitute(struct copying *copying, struct tess_array *node, bool *in_memor
 static struct tess_array *copy_all(struct copying *copying, struct tess_array *x);
 
 static struct tess_array *
-copy_input(void *context, const struct tsi_history_input *input, const struct tess_array *model)
+copy_input(void *context, const struct tsi_history_input *input, const struct tess_array *)
 {
     struct copying *outer = context;
     struct copying inner = *outer;
-    (void)model;
     memset(&inner.waiting, 0, sizeof inner.waiting);
     struct tess_array *copy = copy_all(&inner, input->node);
     tsi_vec_fini(&inner.waiting);

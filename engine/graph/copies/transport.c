@@ -37,7 +37,7 @@ struct record {
 };
 
 enum { RECORD_WORDS = sizeof(struct record) / sizeof(int64_t) };
-_Static_assert(sizeof(struct record) % sizeof(int64_t) == 0, "a record is whole words");
+static_assert(sizeof(struct record) % sizeof(int64_t) == 0, "a record is whole words");
 
 static int64_t
 fingerprint(void)

@@ -5,8 +5,6 @@
 #ifndef TSI_GRAPH_CAST_H
 #define TSI_GRAPH_CAST_H
 
-#include <stdbool.h>
-
 #include "engine/graph/node.h"
 
 // `x` in `dtype`, not weak: `x` itself where nothing changes, a CONST for a CONST, else a CAST.

@@ -9,7 +9,6 @@
 #ifndef TSI_GRAPH_CELLS_H
 #define TSI_GRAPH_CELLS_H
 
-#include <stdbool.h>
 #include <stddef.h>
 
 enum { TSI_CELL_BYTES = 1280, TSI_CELL_SPARES_MAX = 32 };

@@ -8,7 +8,6 @@
 #ifndef TSI_GRAPH_INTERN_H
 #define TSI_GRAPH_INTERN_H
 
-#include <stdbool.h>
 #include <stdint.h>
 
 #include "engine/graph/node.h"

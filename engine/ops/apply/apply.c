@@ -158,11 +158,10 @@ tsi_apply_make(const char *name, const tess_apply *declared, tess_array *const *
 }
 
 tess_array *
-tsi_apply_elements(struct tsi_apply *apply, const void *context)
+tsi_apply_elements(struct tsi_apply *apply, const void *)
 {
     struct tsi_call *call = &apply->call;
     struct tsi_error error;
-    (void)context;
     if (tsi_broadcast_grid(apply->arrays, call->input_count, 0, &call->loop, &error) != TESS_OK) {
         return tsi_node_fail(apply->session, error.status, call->name, "%s", error.text);
     }
@@ -198,10 +197,9 @@ grid_of_blocks(tess_array *const *inputs, int count)
 }
 
 static tess_array *
-form_blocks(struct tsi_apply *apply, const void *context)
+form_blocks(struct tsi_apply *apply, const void *)
 {
     const struct tsi_grid grid = grid_of_blocks(apply->arrays, apply->call.input_count);
-    (void)context;
     apply->call.loop = tsi_call_units(&grid);
     for (int i = 0; i < apply->call.input_count; i++) {
         const struct tsi_grid *own = &apply->arrays[i]->grid;

@@ -34,10 +34,8 @@ add_up(tess_task *task, const tess_box *list, int64_t *total)
 }
 
 void
-tsi_rule_count_spread(const void *parameters, const struct tsi_grid *const *inputs,
-                      struct tsi_grid *result)
+tsi_rule_count_spread(const void *, const struct tsi_grid *const *inputs, struct tsi_grid *result)
 {
-    (void)parameters;
     result->axis[0] = tsi_axis_regular(inputs[0]->axis[0].count, 1);
 }
 

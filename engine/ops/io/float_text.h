@@ -6,7 +6,6 @@
 #ifndef TSI_OPS_IO_FLOAT_TEXT_H
 #define TSI_OPS_IO_FLOAT_TEXT_H
 
-#include <stdbool.h>
 #include <stdint.h>
 
 #include "tessera/dtype.h"

@@ -5,8 +5,6 @@
 #ifndef TSI_OPS_IO_TABLE_STACK_H
 #define TSI_OPS_IO_TABLE_STACK_H
 
-#include <stdbool.h>
-
 #include "tessera/array.h"
 
 // As tess_open_stack(), for at least one location. It needs a builder.

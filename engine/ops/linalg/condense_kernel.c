@@ -198,7 +198,7 @@ update_rest(const struct panel *panel, int first, bool is_symmetric)
 static void
 condense(const struct tsi_condense *job, bool is_symmetric)
 {
-    _Static_assert(4 * PANEL + 1 <= TSI_CONDENSE_WORK, "both factors and a vector fit");
+    static_assert(4 * PANEL + 1 <= TSI_CONDENSE_WORK, "both factors and a vector fit");
     struct panel panel = {.job = job,
                           .dtype = job->dtype,
                           .n = job->n,

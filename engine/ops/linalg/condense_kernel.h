@@ -6,7 +6,6 @@
 #ifndef TSI_OPS_LINALG_CONDENSE_KERNEL_H
 #define TSI_OPS_LINALG_CONDENSE_KERNEL_H
 
-#include <stdbool.h>
 #include <stdint.h>
 
 #include "tessera/dtype.h"

@@ -141,9 +141,8 @@ fail_converge(tess_task *task)
 }
 
 static int64_t
-for_rotation(tess_dtype dtype, struct tsi_dense_shape input, struct tsi_dense_shape result)
+for_rotation(tess_dtype dtype, struct tsi_dense_shape input, struct tsi_dense_shape)
 {
-    (void)result;
     const int64_t k = input.rows < input.columns ? input.rows : input.columns;
     return k * (input.columns + 3 * k + 1) + tsi_lapack_work(dtype, k, k, true);
 }

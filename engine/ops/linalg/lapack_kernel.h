@@ -10,7 +10,6 @@
 #ifndef TSI_OPS_LINALG_LAPACK_KERNEL_H
 #define TSI_OPS_LINALG_LAPACK_KERNEL_H
 
-#include <stdbool.h>
 #include <stdint.h>
 
 #include "tessera/dtype.h"

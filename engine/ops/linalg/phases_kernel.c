@@ -61,10 +61,8 @@ store_right_side(struct tsi_dense factors, const struct tsi_condense *made)
 }
 
 static int64_t
-for_condensing(tess_dtype dtype, struct tsi_dense_shape input, struct tsi_dense_shape result)
+for_condensing(tess_dtype, struct tsi_dense_shape input, struct tsi_dense_shape)
 {
-    (void)dtype;
-    (void)result;
     return (TSI_CONDENSE_WORK + 2) * input.rows;
 }
 

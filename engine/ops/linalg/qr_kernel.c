@@ -34,9 +34,8 @@ rows_of(struct tsi_dense factors)
 }
 
 static int64_t
-result_and_block(tess_dtype dtype, struct tsi_dense_shape input, struct tsi_dense_shape result)
+result_and_block(tess_dtype, struct tsi_dense_shape input, struct tsi_dense_shape result)
 {
-    (void)dtype;
     return (result.rows + tsi_dense_qr_rows(input.columns)) * result.columns;
 }
 
@@ -110,10 +109,8 @@ count_reflections(struct tsi_dense panel, int64_t first)
 }
 
 static int64_t
-copy_and_square(tess_dtype dtype, struct tsi_dense_shape input, struct tsi_dense_shape result)
+copy_and_square(tess_dtype, struct tsi_dense_shape input, struct tsi_dense_shape)
 {
-    (void)dtype;
-    (void)result;
     return input.rows * (input.columns + 2 * input.rows);
 }
 
@@ -144,10 +141,8 @@ TSI_DENSE_FUNCTION(qr_panel, factor_panel, copy_and_square)
 
 // A panel has no more reflections than it has elements in a row.
 static int64_t
-one_panel(tess_dtype dtype, struct tsi_dense_shape input, struct tsi_dense_shape result)
+one_panel(tess_dtype, struct tsi_dense_shape input, struct tsi_dense_shape)
 {
-    (void)dtype;
-    (void)result;
     return input.rows * input.columns;
 }
 

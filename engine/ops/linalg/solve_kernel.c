@@ -42,9 +42,8 @@ solve_triangle(struct tsi_dense a, bool is_lower, bool has_ones, struct tsi_dens
 }
 
 static int64_t
-copy_and_row(tess_dtype dtype, struct tsi_dense_shape input, struct tsi_dense_shape result)
+copy_and_row(tess_dtype, struct tsi_dense_shape input, struct tsi_dense_shape result)
 {
-    (void)dtype;
     return input.rows * input.columns + result.columns;
 }
 
@@ -162,10 +161,8 @@ factor_in_place(struct tsi_dense a, void *room)
 }
 
 static int64_t
-triangle_and_strip(tess_dtype dtype, struct tsi_dense_shape input, struct tsi_dense_shape result)
+triangle_and_strip(tess_dtype, struct tsi_dense_shape input, struct tsi_dense_shape)
 {
-    (void)dtype;
-    (void)result;
     return (SMALL_TRIANGLE + input.rows) * SMALL_TRIANGLE;
 }
 
@@ -280,10 +277,8 @@ signed_pivots(struct tsi_dense_job *job)
 TSI_DENSE_FUNCTION(pivots, signed_pivots, copy_and_row)
 
 static int64_t
-one_row(tess_dtype dtype, struct tsi_dense_shape input, struct tsi_dense_shape result)
+one_row(tess_dtype, struct tsi_dense_shape, struct tsi_dense_shape result)
 {
-    (void)dtype;
-    (void)input;
     return result.columns;
 }
 

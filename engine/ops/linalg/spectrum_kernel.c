@@ -8,9 +8,8 @@
 #include "engine/ops/linalg/lapack_kernel.h"
 
 static int64_t
-for_values(tess_dtype dtype, struct tsi_dense_shape input, struct tsi_dense_shape result)
+for_values(tess_dtype dtype, struct tsi_dense_shape input, struct tsi_dense_shape)
 {
-    (void)result;
     return input.rows * input.columns + tsi_lapack_work(dtype, input.rows, input.columns, false);
 }
 
@@ -71,9 +70,8 @@ svd(struct tsi_dense_job *job)
 TSI_DENSE_FUNCTION(svd, svd, for_svd)
 
 static int64_t
-for_eigh(tess_dtype dtype, struct tsi_dense_shape input, struct tsi_dense_shape result)
+for_eigh(tess_dtype dtype, struct tsi_dense_shape input, struct tsi_dense_shape)
 {
-    (void)result;
     return input.rows * input.rows + tsi_lapack_work(dtype, input.rows, input.rows, true);
 }
 

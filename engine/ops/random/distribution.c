@@ -185,7 +185,7 @@ draw_by_numbers(tess_session *session, const tess_shape *shape, const tess_chunk
 }
 
 #define ENTRY(name, a, b, c, ...)                                                                  \
-    tess_array *(tess_random_##name)(tess_session * session, tess_shape shape, tess_chunks chunks, \
+    tess_array *(tess_random_##name)(tess_session *session, tess_shape shape, tess_chunks chunks,  \
                                      __VA_ARGS__)                                                  \
     {                                                                                              \
         return draw_by_numbers(session, &shape, &chunks, TSI_DISTRIBUTION_##name,                  \

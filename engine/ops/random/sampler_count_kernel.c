@@ -175,10 +175,8 @@ is_accepted(struct tsi_supply *supply, struct tsi_supply_tables *tables, double 
 }
 
 static double
-log_poisson_chance(struct tsi_supply *supply, double k, double mean, double unused)
+log_poisson_chance(struct tsi_supply *, double k, double mean, double)
 {
-    (void)supply;
-    (void)unused;
     return log_poisson(1, &k, &mean);
 }
 

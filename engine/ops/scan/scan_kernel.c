@@ -143,8 +143,8 @@ static void
 scan_flat_line(const struct scan *scan, unsigned char *out, const unsigned char *in,
                const unsigned char *seed)
 {
-    _Alignas(ELEMENT_BYTES_MAX) unsigned char block[BLOCK * ELEMENT_BYTES_MAX];
-    _Alignas(ELEMENT_BYTES_MAX) unsigned char last[ELEMENT_BYTES_MAX];
+    alignas(ELEMENT_BYTES_MAX) unsigned char block[BLOCK * ELEMENT_BYTES_MAX];
+    alignas(ELEMENT_BYTES_MAX) unsigned char last[ELEMENT_BYTES_MAX];
     const int64_t bytes = scan->running.bytes;
     const int64_t step = scan->stride[OUT][scan->axis];
     const bool is_total = scan->way == TSI_RUNNING_TOTAL;
@@ -192,7 +192,7 @@ scan_line(const struct scan *scan, unsigned char *out, const unsigned char *in,
 static void
 scan_lines(const struct scan *scan, int64_t line)
 {
-    _Alignas(ELEMENT_BYTES_MAX) unsigned char blocks[TSI_RUNNING_LINES][BLOCK * ELEMENT_BYTES_MAX];
+    alignas(ELEMENT_BYTES_MAX) unsigned char blocks[TSI_RUNNING_LINES][BLOCK * ELEMENT_BYTES_MAX];
     const int64_t bytes = scan->running.bytes;
     const bool is_total = scan->way == TSI_RUNNING_TOTAL;
     unsigned char *outs[TSI_RUNNING_LINES];

@@ -192,7 +192,7 @@ copy_slot(void *to, const void *from, size_t bytes)
 #define QUICKSELECT(name, T)                                                                       \
     static T name(const struct tsi_sliding_selection *selection, const T *in)                      \
     {                                                                                              \
-        __typeof__(T) *values = selection->work;                                                   \
+        typeof(T) *values = selection->work;                                                       \
         for (int64_t k = 0; k < selection->count; k++) {                                           \
             values[k] = in[selection->offsets[k]];                                                 \
         }                                                                                          \
@@ -231,7 +231,7 @@ copy_slot(void *to, const void *from, size_t bytes)
                      T out[])                                                                      \
     {                                                                                              \
         const int64_t size = selection->count;                                                     \
-        __typeof__(T) *sorted = selection->work;                                                   \
+        typeof(T) *sorted = selection->work;                                                       \
         for (int64_t i = 0; i < count + size - 1; i++) {                                           \
             const int64_t gap = i < size ? i : name##_place(sorted, size, in[i - size]);           \
             const int64_t above = name##_place(sorted, tsi_number_smaller(i, size), in[i]);        \
@@ -257,7 +257,7 @@ copy_slot(void *to, const void *from, size_t bytes)
                                 const void *from, void *to)                                        \
     {                                                                                              \
         const T *in = from;                                                                        \
-        __typeof__(T) *out = to;                                                                   \
+        typeof(T) *out = to;                                                                       \
         if (selection->rank == 0 || selection->rank == selection->count - 1) {                     \
             struct tsi_sliding_selection rest = {.count = selection->count - 1,                    \
                                                  .offsets = selection->offsets + 1};               \

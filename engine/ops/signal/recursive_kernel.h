@@ -6,7 +6,6 @@
 #ifndef TSI_OPS_SIGNAL_RECURSIVE_KERNEL_H
 #define TSI_OPS_SIGNAL_RECURSIVE_KERNEL_H
 
-#include <stdbool.h>
 #include <stdint.h>
 
 // All arrays have the element type of the loop. Rows are aligned to whole registers.

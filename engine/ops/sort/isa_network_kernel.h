@@ -144,7 +144,7 @@ interleave(vector a, vector b, vector *out)
 // The halves of the lanes in their new order for each set.
 #define PUT(set, i) [PLACE(set, i)] = (UINT64_C(0x200000002) * (i) + UINT64_C(0x100000000))
 #define ORDER(s) {PUT(s, 0), PUT(s, 1), PUT(s, 2), PUT(s, 3)}
-static _Alignas(vector) const uint64_t orders[16][WIDTH] = {ORDERS_16(0U)};
+static alignas(vector) const uint64_t orders[16][WIDTH] = {ORDERS_16(0U)};
 
 // AVX2 compares signed integers only.
 INLINE vector

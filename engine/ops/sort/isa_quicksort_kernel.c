@@ -207,10 +207,9 @@ struct side {
 static void sort_part(struct part part, uint64_t least, uint64_t most, int failures);
 
 static tess_status
-sort_side(void *sides, int64_t index, struct tsi_error *error)
+sort_side(void *sides, int64_t index, struct tsi_error *)
 {
     const struct side *side = (const struct side *)sides + index;
-    (void)error;
     sort_part(side->part, side->least, side->most, side->failures);
     return TESS_OK;
 }

@@ -7,8 +7,8 @@
 #include "engine/ops/statistics/batch.h"
 #include "engine/ops/statistics/fit_state_kernel.h"
 
-_Static_assert(TSI_FIT_X + TESS_FIT_TERMS_MAX < TESS_INPUTS_MAX,
-               "a task reads all columns and the weights");
+static_assert(TSI_FIT_X + TESS_FIT_TERMS_MAX < TESS_INPUTS_MAX,
+              "a task reads all columns and the weights");
 
 // Finds the chunks in which a large `y` is fitted without a shuffle. Returns false if its series
 // are short, or easily brought together, or if it does not span the result `whole`.

@@ -23,7 +23,7 @@ typedef double tsi_fit_lanes[TSI_FIT_LANES];
 // The fits of a group of series. Column `terms` is y.
 struct tsi_fit_group {
     // One block. The spare row keeps the columns in different sets of the cache.
-    _Alignas(64) tsi_fit_lanes columns[TESS_FIT_TERMS_MAX + 1][TSI_FIT_ROWS + 1];
+    alignas(64) tsi_fit_lanes columns[TESS_FIT_TERMS_MAX + 1][TSI_FIT_ROWS + 1];
     tsi_fit_lanes weights[TSI_FIT_ROWS];
     uint64_t mask[TSI_FIT_ROWS][TSI_FIT_LANES / 8]; // a byte for each series
     tsi_fit_lanes staging[TSI_FIT_ROWS];            // for a block in its own dtype

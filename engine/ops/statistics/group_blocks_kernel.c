@@ -26,7 +26,7 @@ struct division {
 };
 
 static tess_status
-run_block(void *context, int64_t index, struct tsi_error *error)
+run_block(void *context, int64_t index, struct tsi_error *)
 {
     const struct division *division = context;
     const int64_t outer = index / division->across * division->height;
@@ -36,7 +36,6 @@ run_block(void *context, int64_t index, struct tsi_error *error)
         .outer_end = tsi_number_smaller(outer + division->height, division->lines.outer),
         .column = column,
         .columns = tsi_number_smaller(division->width, division->lines.inner - column)};
-    (void)error;
     division->step(division->context, block);
     return TESS_OK;
 }

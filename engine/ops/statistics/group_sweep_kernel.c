@@ -184,12 +184,11 @@ add_run(const struct slab *slab, int64_t at, int64_t rows, int64_t count, const 
 
 // Sums and means in float64. Where nothing is left out, a row of a mean is counted once.
 static void
-sweep_sums(const struct slab *slab, struct states tile)
+sweep_sums(const struct slab *slab, struct states)
 {
     const bool is_mean = slab->rule->merge == TSI_GROUP_ADD_COUNTED;
     const bool counts_rows = is_mean && !slab->rule->skips_nan;
     union tsi_group_word *counts = slab->states.first + slab->states.step;
-    (void)tile;
     for (int64_t row = 0, end = 0; row < slab->labels->count; row = end) {
         const int64_t slot = slot_of(slab, row);
         end = end_of_run(slab, row, INT64_MAX);

@@ -102,7 +102,7 @@ static void
 merge_reals(const struct tsi_group_rule *rule, const struct tsi_group_runs *runs, const tess_box *x,
             int64_t at, struct states states)
 {
-    _Alignas(TSI_VECTOR_BYTES) double span[TSI_GROUP_SPAN + LANES];
+    alignas(TSI_VECTOR_BYTES) double span[TSI_GROUP_SPAN + LANES];
     tsi_ordinal_read_as(x, at, runs->length, TESS_F64, span);
     memset(span + runs->length, 0, LANES * sizeof *span);
     for (const struct tsi_group_run *run = runs->run; run < runs->run + runs->count; run++) {
@@ -126,7 +126,7 @@ static void
 merge_integers(const struct tsi_group_rule *rule, const struct tsi_group_runs *runs,
                const tess_box *x, int64_t at, struct states states)
 {
-    _Alignas(TSI_VECTOR_BYTES) uint64_t span[TSI_GROUP_SPAN];
+    alignas(TSI_VECTOR_BYTES) uint64_t span[TSI_GROUP_SPAN];
     tsi_ordinal_read_as(x, at, runs->length, TESS_I64, span);
     for (const struct tsi_group_run *run = runs->run; run < runs->run + runs->count; run++) {
         uint64_t total = states.first[run->slot].whole;
@@ -194,7 +194,7 @@ static void
 merge_selections(const struct tsi_group_rule *rule, const struct tsi_group_runs *runs,
                  const tess_box *x, int64_t at, struct states states)
 {
-    _Alignas(TSI_VECTOR_BYTES) uint64_t span[TSI_GROUP_SPAN];
+    alignas(TSI_VECTOR_BYTES) uint64_t span[TSI_GROUP_SPAN];
     tsi_ordinal_read(x, at, runs->length, rule->key_flags, span, 1);
     if (tsi_dtype_kind(rule->dtype) == TSI_KIND_FLOAT) {
         const uint64_t nan = key_of_nan(rule);

@@ -103,7 +103,7 @@ SORT_ROWS(64)
 static void
 sort_lanes(uint64_t *keys, int64_t length, size_t bytes)
 {
-    _Alignas(64) int32_t narrow[TSI_RANKING_SHORT_MAX * LANES];
+    alignas(64) int32_t narrow[TSI_RANKING_SHORT_MAX * LANES];
     if (bytes <= sizeof *narrow) {
         memset(narrow, 0, (size_t)length * LANES * sizeof *narrow); // for analyzers' sake
         sort_rows_32(keys, narrow, length);

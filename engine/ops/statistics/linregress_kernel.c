@@ -129,8 +129,8 @@ struct state {
     double count;
 };
 
-_Static_assert(sizeof(struct state) == TSI_LINREGRESS_STATE_WORDS * sizeof(double),
-               "a state is a series of doubles");
+static_assert(sizeof(struct state) == TSI_LINREGRESS_STATE_WORDS * sizeof(double),
+              "a state is a series of doubles");
 
 // Replaces `x` by its deviations, which are exactly 0 if it is constant.
 static struct sample
@@ -238,10 +238,8 @@ regress_series(const tess_task *task, const struct tsi_batch_series *inputs, dou
 }
 
 static void
-sum_part(const tess_task *task, const struct tsi_batch_series *inputs, double *result,
-         void *workspace)
+sum_part(const tess_task *, const struct tsi_batch_series *inputs, double *result, void *workspace)
 {
-    (void)task;
     struct state state = sum_series(inputs, workspace);
     const int64_t count = (int64_t)state.count;
     const double *x = workspace;
@@ -301,20 +299,15 @@ read_state(const struct tsi_batch_series *series)
 }
 
 static void
-merge_parts(const tess_task *task, const struct tsi_batch_series *inputs, double *result,
-            void *workspace)
+merge_parts(const tess_task *, const struct tsi_batch_series *inputs, double *result, void *)
 {
-    (void)task;
-    (void)workspace;
     const struct state state = merge_states(read_state(&inputs[1]), read_state(&inputs[0]));
     memcpy(result, &state, sizeof state);
 }
 
 static void
-finish_parts(const tess_task *task, const struct tsi_batch_series *inputs, double *result,
-             void *workspace)
+finish_parts(const tess_task *task, const struct tsi_batch_series *inputs, double *result, void *)
 {
-    (void)workspace;
     struct state state = read_state(inputs);
     state.count =
         fmin(fmax(state.count, 0), UINT32_MAX); // it bounds loops, and a peer may have forged it

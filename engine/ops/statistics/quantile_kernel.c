@@ -144,7 +144,7 @@ measure_lanes(const struct work *work, const uint64_t *keys, int64_t count, int6
 static void
 measure_short_lines(const struct work *work)
 {
-    _Alignas(64) uint64_t keys[TSI_RANKING_SHORT_MAX * LANES] = {0};
+    alignas(64) uint64_t keys[TSI_RANKING_SHORT_MAX * LANES] = {0};
     const struct tsi_function_lines lines = work->lines;
     const int64_t shares = work->shares->count;
     for (int64_t line = 0, count; line < lines.outer * lines.inner; line += count) {

@@ -6,8 +6,6 @@
 #ifndef TSI_OPS_TIME_CALENDAR_H
 #define TSI_OPS_TIME_CALENDAR_H
 
-#include <stdbool.h>
-
 #include "tessera/calendar.h"
 
 __extension__ typedef __int128 tsi_instant __attribute__((aligned(8)));

@@ -6,8 +6,6 @@
 #ifndef TSI_OPS_TIME_DATE_TEXT_H
 #define TSI_OPS_TIME_DATE_TEXT_H
 
-#include <stdbool.h>
-
 #include "tessera/calendar.h"
 
 struct tsi_date_text {

@@ -5,7 +5,6 @@
 #ifndef TSI_STORAGE_BACKEND_AWS_H
 #define TSI_STORAGE_BACKEND_AWS_H
 
-#include <stdbool.h>
 #include <stdint.h>
 
 #include "engine/base/arena.h"

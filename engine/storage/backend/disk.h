@@ -7,7 +7,6 @@
 #ifndef TSI_STORAGE_BACKEND_DISK_H
 #define TSI_STORAGE_BACKEND_DISK_H
 
-#include <stdbool.h>
 #include <sys/stat.h>
 
 #include "engine/base/arena.h"

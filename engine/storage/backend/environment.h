@@ -6,8 +6,6 @@
 #ifndef TSI_STORAGE_BACKEND_ENVIRONMENT_H
 #define TSI_STORAGE_BACKEND_ENVIRONMENT_H
 
-#include <stdbool.h>
-
 #include "engine/base/arena.h"
 
 // Variables in the form of `environ`. The functions below that take an arena return NULL when

@@ -8,8 +8,6 @@
 #ifndef TSI_STORAGE_BACKEND_FILE_RECORD_H
 #define TSI_STORAGE_BACKEND_FILE_RECORD_H
 
-#include <stdbool.h>
-
 #define TSI_FILE_RECORD_END ".tessera-unfinished"
 
 // Returns whether it has created a record, and leaves one that exists as it is. In all three

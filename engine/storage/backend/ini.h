@@ -5,8 +5,6 @@
 #ifndef TSI_STORAGE_BACKEND_INI_H
 #define TSI_STORAGE_BACKEND_INI_H
 
-#include <stdbool.h>
-
 #include "engine/base/error.h"
 #include "engine/base/vec.h"
 

@@ -5,8 +5,6 @@
 #ifndef TSI_STORAGE_BACKEND_INODE_H
 #define TSI_STORAGE_BACKEND_INODE_H
 
-#include <stdbool.h>
-
 // Gives the open file `to` the owner, mode and extended attributes of `from`. Returns false if any
 // of them cannot be copied.
 bool tsi_inode_copy_metadata(int from, int to);

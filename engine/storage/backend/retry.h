@@ -5,7 +5,6 @@
 #ifndef TSI_STORAGE_BACKEND_RETRY_H
 #define TSI_STORAGE_BACKEND_RETRY_H
 
-#include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
 

@@ -339,7 +339,7 @@ take_result(struct batch *batch, struct tsi_request *request, CURLcode result)
                   (struct trouble){result == CURLE_OK ? NULL : text, is_unreachable, 0});
 }
 
-static _Thread_local struct {
+static thread_local struct {
     tsi_transfer_watcher *watch;
     void *user;
     uint64_t delay_ns;

@@ -6,8 +6,6 @@
 #ifndef TSI_STORAGE_BACKEND_TREE_H
 #define TSI_STORAGE_BACKEND_TREE_H
 
-#include <stdbool.h>
-
 // Whether NFS has given `name` to a file that was deleted while it was open.
 bool tsi_tree_is_deleted(const char *name);
 

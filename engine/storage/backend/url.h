@@ -5,8 +5,6 @@
 #ifndef TSI_STORAGE_BACKEND_URL_H
 #define TSI_STORAGE_BACKEND_URL_H
 
-#include <stdbool.h>
-
 #include "engine/base/arena.h"
 #include "engine/base/error.h"
 

@@ -5,7 +5,6 @@
 #ifndef TSI_STORAGE_BACKEND_WINDOW_H
 #define TSI_STORAGE_BACKEND_WINDOW_H
 
-#include <stdbool.h>
 #include <stdint.h>
 
 #define TSI_WINDOW_FIRST 8

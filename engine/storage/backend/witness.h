@@ -7,7 +7,6 @@
 #ifndef TSI_STORAGE_BACKEND_WITNESS_H
 #define TSI_STORAGE_BACKEND_WITNESS_H
 
-#include <stdbool.h>
 #include <stdint.h>
 
 #include "tessera/function.h"

@@ -163,10 +163,8 @@ close_zip(struct tsi_objects *objects)
 
 // A member cannot change without the file, which tsi_objects_check() looks at.
 static bool
-is_unchanged(const struct tsi_objects *objects, const char *key)
+is_unchanged(const struct tsi_objects *, const char *)
 {
-    (void)objects;
-    (void)key;
     return true;
 }
 

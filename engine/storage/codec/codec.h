@@ -6,7 +6,6 @@
 #ifndef TSI_STORAGE_CODEC_CODEC_H
 #define TSI_STORAGE_CODEC_CODEC_H
 
-#include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
 

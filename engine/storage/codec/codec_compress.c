@@ -140,7 +140,7 @@ decode_deflate(struct tsi_codec_step *step)
         return TESS_ENOMEM;
     }
     const bool is_gzip = step->codec->kind == TSI_CODEC_GZIP;
-    __typeof__(libdeflate_gzip_decompress_ex) *decode =
+    typeof(libdeflate_gzip_decompress_ex) *decode =
         is_gzip ? flate.libdeflate_gzip_decompress_ex : flate.libdeflate_zlib_decompress_ex;
     enum libdeflate_result result = LIBDEFLATE_SUCCESS;
     size_t at = 0;
@@ -158,14 +158,13 @@ decode_deflate(struct tsi_codec_step *step)
 }
 
 static tess_status
-encode_some_pieces(void *context, int64_t first, int64_t end, unsigned char *workspace,
+encode_some_pieces(void *context, int64_t first, int64_t end, unsigned char *,
                    struct tsi_error *error)
 {
     const struct pieces *pieces = context;
     const struct tsi_span in = pieces->step->in;
     struct libdeflate_compressor *compressor = flate.libdeflate_alloc_compressor(pieces->level);
     tess_status status = compressor != NULL ? TESS_OK : TESS_ENOMEM;
-    (void)workspace;
     for (int64_t i = first; i < end && status == TESS_OK; i++) {
         const int64_t start = tsi_team_border((int64_t)in.bytes, 1, i, pieces->count);
         const int64_t stop = tsi_team_border((int64_t)in.bytes, 1, i + 1, pieces->count);
@@ -224,9 +223,9 @@ encode_deflate(struct tsi_codec_step *step)
     if (context == NULL) {
         return TESS_ENOMEM;
     }
-    __typeof__(libdeflate_gzip_compress) *encode = step->codec->kind == TSI_CODEC_GZIP
-                                                       ? flate.libdeflate_gzip_compress
-                                                       : flate.libdeflate_zlib_compress;
+    typeof(libdeflate_gzip_compress) *encode = step->codec->kind == TSI_CODEC_GZIP
+                                                   ? flate.libdeflate_gzip_compress
+                                                   : flate.libdeflate_zlib_compress;
     const size_t bytes =
         encode(context, step->in.data, step->in.bytes, step->out, step->room_bytes);
     flate.libdeflate_free_compressor(context);

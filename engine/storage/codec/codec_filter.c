@@ -101,13 +101,12 @@ tsi_codec_shuffle_is_fast(size_t width)
 }
 
 static tess_status
-split_some(void *context, int64_t index, struct tsi_error *error)
+split_some(void *context, int64_t index, struct tsi_error *)
 {
     const struct tsi_codec_step *step = context;
     const int64_t width = step->codec->width;
     const int64_t count = (int64_t)step->in.bytes / width;
     const int64_t first = index * SPLIT_ELEMENTS;
-    (void)error;
     tsi_kernel_copy(width, tsi_number_smaller(SPLIT_ELEMENTS, count - first), 1, step->out + first,
                     count, 1, step->in.data + first * width, 1, width);
     return TESS_OK;

@@ -26,10 +26,9 @@ parse_digit(unsigned char digit)
 }
 
 static tess_status
-read_header(void *source, uint64_t offset, size_t bytes, void *out, struct tsi_error *error)
+read_header(void *source, uint64_t offset, size_t bytes, void *out, struct tsi_error *)
 {
     const unsigned char *digits = (const unsigned char *)source + 2 * offset;
-    (void)error;
     for (size_t i = 0; i < bytes; i++) {
         ((unsigned char *)out)[i] =
             (unsigned char)(parse_digit(digits[2 * i]) << 4 | parse_digit(digits[2 * i + 1]));

@@ -6,7 +6,6 @@
 
 #include "engine/storage/codec/deflate_join.h"
 
-#include <stdbool.h>
 #include <stdint.h>
 #include <string.h>
 

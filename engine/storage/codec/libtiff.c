@@ -33,11 +33,8 @@ read_next(thandle_t handle, void *out, tmsize_t bytes)
 }
 
 static tmsize_t
-write_nothing(thandle_t handle, void *data, tmsize_t bytes)
+write_nothing(thandle_t, void *, tmsize_t)
 {
-    (void)handle;
-    (void)data;
-    (void)bytes;
     return 0;
 }
 
@@ -52,9 +49,8 @@ seek(thandle_t handle, toff_t offset, int whence)
 }
 
 static int
-close_nothing(thandle_t handle)
+close_nothing(thandle_t)
 {
-    (void)handle;
     return 0;
 }
 
@@ -66,11 +62,9 @@ get_size(thandle_t handle)
 
 TESS_PRINTF(4, 0)
 static int
-note_complaint(TIFF *tiff, void *user, const char *module, const char *format, va_list arguments)
+note_complaint(TIFF *, void *user, const char *, const char *format, va_list arguments)
 {
     struct tsi_error *complaint = user;
-    (void)tiff;
-    (void)module;
     complaint->status = TESS_EFORMAT;
     vsnprintf(complaint->text, sizeof complaint->text, format, arguments);
     return 1;

@@ -120,32 +120,28 @@ query(const H5FD_t *base, unsigned long *flags)
 }
 
 static haddr_t
-get_end(const H5FD_t *base, H5FD_mem_t kind)
+get_end(const H5FD_t *base, H5FD_mem_t)
 {
-    (void)kind;
     return ((const struct file *)base)->end;
 }
 
 static herr_t
-set_end(H5FD_t *base, H5FD_mem_t kind, haddr_t end)
+set_end(H5FD_t *base, H5FD_mem_t, haddr_t end)
 {
-    (void)kind;
     ((struct file *)base)->end = end;
     return 0;
 }
 
 static haddr_t
-get_size(const H5FD_t *base, H5FD_mem_t kind)
+get_size(const H5FD_t *base, H5FD_mem_t)
 {
-    (void)kind;
     return ((const struct file *)base)->bytes;
 }
 
 static herr_t
-get_handle(H5FD_t *base, hid_t access, void **handle)
+get_handle(H5FD_t *base, hid_t, void **handle)
 {
     struct file *file = (struct file *)base;
-    (void)access;
     file->descriptor = ranges_of(file)->file.descriptor;
     *handle = &file->descriptor;
     return 0;
@@ -160,11 +156,10 @@ begin_check(struct file *file, struct tsi_error *error)
 }
 
 static herr_t
-read_file(H5FD_t *base, H5FD_mem_t kind, hid_t transfer, haddr_t offset, size_t bytes, void *out)
+read_file(H5FD_t *base, H5FD_mem_t kind, hid_t, haddr_t offset, size_t bytes, void *out)
 {
     struct file *file = (struct file *)base;
     struct tsi_error error;
-    (void)transfer;
     if (kind == H5FD_MEM_DRAW && tsi_hdf5_input->located != NULL) {
         *tsi_hdf5_input->located = (struct tsi_layout_extent){offset, bytes};
         return 0;
@@ -194,10 +189,9 @@ write_file(H5FD_t *base, H5FD_mem_t kind, hid_t transfer, haddr_t offset, size_t
 
 // The file of an input is locked by tsi_hdf5_enter(). A lock ends with its descriptor.
 static herr_t
-lock_file(H5FD_t *base, bool is_for_writing)
+lock_file(H5FD_t *base, bool)
 {
     const struct file *file = (const struct file *)base;
-    (void)is_for_writing;
     return !file->is_of_input && flock(file->objects.root.descriptor, LOCK_SH | LOCK_NB) != 0 &&
                    errno == EWOULDBLOCK
                ? -1

@@ -20,17 +20,15 @@ add(struct tsi_hdf5_names *names, struct tsi_hdf5_name name)
 }
 
 static herr_t
-add_link(hid_t group, const char *name, const struct tsi_hdf5_link *link, void *names)
+add_link(hid_t, const char *name, const struct tsi_hdf5_link *link, void *names)
 {
-    (void)group;
     return add(names, (struct tsi_hdf5_name){name, link->has_order ? link->order : -1,
                                              link->type == H5L_TYPE_HARD ? link->address : 0});
 }
 
 static herr_t
-add_attribute(hid_t object, const char *name, const H5A_info_t *info, void *names)
+add_attribute(hid_t, const char *name, const H5A_info_t *info, void *names)
 {
-    (void)object;
     return add(names,
                (struct tsi_hdf5_name){name, info->corder_valid ? (int64_t)info->corder : -1, 0});
 }

@@ -72,32 +72,28 @@ close_file(H5FD_t *base)
 
 // With a sieve, the library would read and write a whole buffer for each short run of elements.
 static herr_t
-query(const H5FD_t *base, unsigned long *flags)
+query(const H5FD_t *, unsigned long *flags)
 {
-    (void)base;
     *flags = H5FD_FEAT_AGGREGATE_METADATA;
     return 0;
 }
 
 static haddr_t
-get_end(const H5FD_t *base, H5FD_mem_t kind)
+get_end(const H5FD_t *base, H5FD_mem_t)
 {
-    (void)kind;
     return ((const struct file *)base)->end;
 }
 
 static herr_t
-set_end(H5FD_t *base, H5FD_mem_t kind, haddr_t end)
+set_end(H5FD_t *base, H5FD_mem_t, haddr_t end)
 {
-    (void)kind;
     ((struct file *)base)->end = end;
     return 0;
 }
 
 static haddr_t
-get_size(const H5FD_t *base, H5FD_mem_t kind)
+get_size(const H5FD_t *base, H5FD_mem_t)
 {
-    (void)kind;
     return (haddr_t)lseek(((const struct file *)base)->descriptor, 0, SEEK_END);
 }
 
@@ -120,11 +116,9 @@ read_file(H5FD_t *base, H5FD_mem_t kind, hid_t transfer, haddr_t offset, size_t 
 }
 
 static herr_t
-write_file(H5FD_t *base, H5FD_mem_t kind, hid_t transfer, haddr_t offset, size_t bytes,
-           const void *data)
+write_file(H5FD_t *base, H5FD_mem_t kind, hid_t, haddr_t offset, size_t bytes, const void *data)
 {
     struct file *file = (struct file *)base;
-    (void)transfer;
     if (skips_elements && kind == H5FD_MEM_DRAW) {
         return 0;
     }
@@ -150,9 +144,8 @@ truncate_file(H5FD_t *base, hid_t transfer, bool is_closing)
 }
 
 static herr_t
-lock_file(H5FD_t *base, bool is_for_writing)
+lock_file(H5FD_t *base, bool)
 {
-    (void)is_for_writing;
     return flock(((struct file *)base)->descriptor, LOCK_EX | LOCK_NB) != 0 && errno == EWOULDBLOCK
                ? -1
                : 0;

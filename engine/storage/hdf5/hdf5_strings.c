@@ -54,10 +54,8 @@ take_memory(size_t bytes, void *context)
 }
 
 static void
-keep_memory(void *memory, void *context)
+keep_memory(void *, void *)
 {
-    (void)memory;
-    (void)context;
 }
 
 static void

@@ -5,8 +5,6 @@
 #ifndef TSI_STORAGE_NETCDF_NETCDF4_NAME_H
 #define TSI_STORAGE_NETCDF_NETCDF4_NAME_H
 
-#include <stdbool.h>
-
 #include "engine/base/error.h"
 #include "engine/base/limits.h"
 

@@ -59,12 +59,11 @@ put_zeros(struct tsi_guarded *guarded)
 // What is not ours ends the program, as it would without the handler: a fault by happening again,
 // what somebody sent by being sent again.
 static void
-handle_fault(int number, siginfo_t *info, void *context)
+handle_fault(int number, siginfo_t *info, void *)
 {
     const int saved = errno;
     const bool is_fault = info->si_code > 0;
     struct tsi_guarded *const guarded = is_fault ? find_guarded((uintptr_t)info->si_addr) : NULL;
-    (void)context;
     if (guarded == NULL || !put_zeros(guarded)) {
         (void)signal(number, SIG_DFL);
         if (!is_fault) {

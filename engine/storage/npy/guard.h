@@ -10,7 +10,6 @@
 #ifndef TSI_STORAGE_NPY_GUARD_H
 #define TSI_STORAGE_NPY_GUARD_H
 
-#include <stdbool.h>
 #include <stddef.h>
 
 #include "engine/base/fork.h"

@@ -8,7 +8,6 @@
 #ifndef TSI_STORAGE_NPY_NPY_H
 #define TSI_STORAGE_NPY_NPY_H
 
-#include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
 

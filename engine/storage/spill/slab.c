@@ -38,7 +38,7 @@
 #define PIECE_BYTES ((uint64_t)1 << 20)
 #define BOUNCE_BYTES ((uint64_t)64 << 10)
 
-_Static_assert(PIECE_BYTES % TSI_SPILL_SECTION_BYTES == 0, "a piece consists of whole sections");
+static_assert(PIECE_BYTES % TSI_SPILL_SECTION_BYTES == 0, "a piece consists of whole sections");
 
 struct tsi_slab {
     int fd;

@@ -9,7 +9,6 @@
 #ifndef TSI_STORAGE_SPILL_SLAB_H
 #define TSI_STORAGE_SPILL_SLAB_H
 
-#include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
 

@@ -371,8 +371,7 @@ tsi_spill_release(struct tsi_spill *spill, struct tsi_extent *extent)
 }
 
 void
-tsi_spill_forget(void *context, void *extent)
+tsi_spill_forget(void *, void *extent)
 {
-    (void)context;
     tsi_free(extent);
 }

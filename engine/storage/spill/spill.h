@@ -10,8 +10,6 @@
 #ifndef TSI_STORAGE_SPILL_SPILL_H
 #define TSI_STORAGE_SPILL_SPILL_H
 
-#include <stdbool.h>
-
 #include "engine/base/buf.h"
 #include "engine/base/error.h"
 #include "engine/base/volume.h"

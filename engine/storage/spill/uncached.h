@@ -7,7 +7,6 @@
 #ifndef TSI_STORAGE_SPILL_UNCACHED_H
 #define TSI_STORAGE_SPILL_UNCACHED_H
 
-#include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
 #include <sys/types.h>

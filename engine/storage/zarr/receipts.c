@@ -239,9 +239,8 @@ tsi_receipts_check(const struct tsi_layout *layout, const struct tsi_zarr_record
 }
 
 static void
-note_existence(void *context, const struct tsi_object_facts *facts)
+note_existence(void *context, const struct tsi_object_facts *)
 {
-    (void)facts;
     *(bool *)context = true;
 }
 
@@ -263,10 +262,9 @@ tsi_receipts_exist(const struct tsi_layout *layout, const struct tsi_zarr_record
 }
 
 static void
-add_object(void *context, int64_t number, const struct tsi_object_facts *facts)
+add_object(void *context, int64_t, const struct tsi_object_facts *facts)
 {
     struct tsi_object_facts *total = context;
-    (void)number;
     total->bytes += facts->bytes;
     if (total->modified_ns < facts->modified_ns) {
         total->modified_ns = facts->modified_ns;

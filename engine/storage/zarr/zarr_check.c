@@ -112,7 +112,7 @@ is_unchanged(const struct tsi_objects *objects, const struct tsi_get *gets, int 
 
 // The document of a rectilinear grid grows with the number of tasks, so a thread does not parse the
 // one that it has accepted last for the same recipe.
-static _Thread_local uint64_t accepted_mark;
+static thread_local uint64_t accepted_mark;
 
 // Returns 0 if the check is not to be remembered.
 static uint64_t

@@ -10,7 +10,6 @@
 // Tests give no further arguments to what takes any number of them, as they may to Criterion's.
 #pragma GCC system_header
 
-#include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
 #include <stdio.h>
@@ -31,8 +30,8 @@ struct plain_test {
 };
 
 void plain_add(struct plain_test *test);
-_Noreturn void plain_fail(const char *file, int line, const char *condition, const char *format,
-                          ...) __attribute__((format(printf, 4, 5)));
+[[noreturn]] void plain_fail(const char *file, int line, const char *condition, const char *format,
+                             ...) __attribute__((format(printf, 4, 5)));
 
 #define Test(of, called, ...)                                                                      \
     static void test_##of##_##called(void);                                                        \
@@ -49,7 +48,7 @@ _Noreturn void plain_fail(const char *file, int line, const char *condition, con
     {                                                                                              \
         plain_add(&suite_##of);                                                                    \
     }                                                                                              \
-    _Static_assert(true, "for the semicolon")
+    static_assert(true, "for the semicolon")
 
 #define cr_assert(condition, ...)                                                                  \
     do {                                                                                           \
