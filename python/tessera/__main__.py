@@ -14,8 +14,6 @@ The program and its libraries get Tessera when they import dask or distributed.
   --atol NUMBER  with --verify, the absolute tolerance (default: 0)
 """
 
-from __future__ import annotations
-
 import functools
 import math
 import os

@@ -1,8 +1,6 @@
 # SPDX-License-Identifier: Apache-2.0
 """Functions on lazy objects, with the names that they have in `dask.base`."""
 
-from __future__ import annotations
-
 from collections.abc import Iterable, Iterator
 from typing import Any
 

@@ -28,8 +28,6 @@ Settings that have no effect are stored, and those of Dask cause one warning. Hy
 underscores in names are equivalent.
 """
 
-from __future__ import annotations
-
 import os
 from collections.abc import Iterable, Mapping
 from typing import Any

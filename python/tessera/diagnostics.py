@@ -1,8 +1,6 @@
 # SPDX-License-Identifier: Apache-2.0
 """A progress bar and a profile for computations."""
 
-from __future__ import annotations
-
 import sys
 from typing import Any, NamedTuple, TextIO
 

@@ -9,8 +9,6 @@ and run your program with `python -m tessera`. A typical program begins like thi
     client = Client(cluster)
 """
 
-from __future__ import annotations
-
 import contextlib
 import math
 import os

@@ -9,8 +9,6 @@ the scheduler. Nothing is pickled. The nearest equivalents in Dask are published
 `Queue`.
 """
 
-from __future__ import annotations
-
 from typing import Any
 
 from tessera import _core

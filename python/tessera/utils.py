@@ -1,8 +1,6 @@
 # SPDX-License-Identifier: Apache-2.0
 """Small helpers, with the names that they have in `dask.utils`."""
 
-from __future__ import annotations
-
 import contextlib
 import datetime
 import functools
@@ -224,7 +222,7 @@ def has_keyword(func: Callable[..., Any], keyword: str) -> bool:
     """
     try:
         return keyword in inspect.signature(func).parameters
-    except (TypeError, ValueError):
+    except TypeError, ValueError:
         return False
 
 

@@ -4,8 +4,6 @@
 Dask has no equivalent of this module.
 """
 
-from __future__ import annotations
-
 import math
 import os
 from collections.abc import Callable, Iterable

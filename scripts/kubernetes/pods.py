@@ -194,7 +194,7 @@ class Pod:
         run("podman", "kill", f"--signal={signal}", self.name)
         return int(run("podman", "wait", self.name))
 
-    def __enter__(self) -> "Pod":
+    def __enter__(self) -> Pod:
         return self
 
     def __exit__(self, failure: object, *_: object) -> None:

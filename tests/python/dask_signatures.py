@@ -69,7 +69,7 @@ def parameters(value):
     """Return the name, the kind and the need of each parameter, or None if they are not known."""
     try:
         found = inspect.signature(value).parameters.values()
-    except (TypeError, ValueError):
+    except TypeError, ValueError:
         return None
     return [(one.name, int(one.kind), one.default is Parameter.empty) for one in found]
 
@@ -108,7 +108,7 @@ def original(places):
             value = importlib.import_module(module)
             for name in path.split("."):
                 value = getattr(value, name)
-        except (ImportError, AttributeError):
+        except ImportError, AttributeError:
             continue
         home = str(getattr(value, "__module__", ""))
         is_own = home.startswith(("dask", "distributed")) and callable(value)

@@ -33,7 +33,7 @@ def refused(what, call):
         call()
     except MPI.Exception as error:
         say(what, error.Get_error_class())
-    except (ValueError, BufferError):
+    except ValueError, BufferError:
         say(what, "bad buffer")
     else:
         raise AssertionError(what)

@@ -127,7 +127,7 @@ def write(path):
         names.add(key[0])
         try:
             results[key] = results_of(call)
-        except (TypeError, ValueError, ZeroDivisionError):
+        except TypeError, ValueError, ZeroDivisionError:
             continue  # Not every function accepts every input.
     assert not (unused := names - {name for name, _ in results}), f"always failed: {unused}"
     path.write_bytes(pickle.dumps((inputs, results)))

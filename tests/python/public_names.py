@@ -131,7 +131,7 @@ def fortran_names(source):
 def signature_of(value):
     try:
         parameters = inspect.signature(value).parameters.values()
-    except (TypeError, ValueError):
+    except TypeError, ValueError:
         return ""
     if inspect.isclass(value) and not is_ours(value):
         return ""

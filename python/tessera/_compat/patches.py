@@ -6,8 +6,6 @@ involved. Each module of MODULES is imported when its library is. A wrapper that
 installed release is left out, and `tessera._compat.releases` warns of it.
 """
 
-from __future__ import annotations
-
 import builtins
 import functools
 import inspect

@@ -4,8 +4,6 @@
 A *place* is written as "module:attribute". It names where current releases have the object.
 """
 
-from __future__ import annotations
-
 import contextlib
 import functools
 import importlib

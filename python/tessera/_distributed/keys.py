@@ -5,8 +5,6 @@ A `Scheduler` copies its connection file into the user's key directory, under a 
 from its address. A launcher can also put the text of that file into a worker's environment.
 """
 
-from __future__ import annotations
-
 import contextlib
 import json
 import os

@@ -1,8 +1,6 @@
 # SPDX-License-Identifier: Apache-2.0
 """The scheduler's report on its cluster, with addresses in the form that programs expect."""
 
-from __future__ import annotations
-
 import contextlib
 import json
 from types import SimpleNamespace

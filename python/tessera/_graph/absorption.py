@@ -5,8 +5,6 @@ The arrays that the tasks read then belong to the same program as their results.
 their work and plans their memory, and nothing has to be fetched or held in between.
 """
 
-from __future__ import annotations
-
 from collections import Counter
 from collections.abc import Sequence
 from functools import partial

@@ -1,8 +1,6 @@
 # SPDX-License-Identifier: Apache-2.0
 """annotate(): retries, priorities and placement for the tasks that are made in a with-statement."""
 
-from __future__ import annotations
-
 import contextlib
 import contextvars
 from collections.abc import Iterator

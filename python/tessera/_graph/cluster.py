@@ -1,8 +1,6 @@
 # SPDX-License-Identifier: Apache-2.0
 """What a staged compute asks of a cluster. `executors` runs the tasks that stay in this process."""
 
-from __future__ import annotations
-
 import contextlib
 from collections.abc import Callable, Iterable, Sequence
 from typing import Any

@@ -1,8 +1,6 @@
 # SPDX-License-Identifier: Apache-2.0
 """Running expressions. All arrays and writes of one request are one plan."""
 
-from __future__ import annotations
-
 import copy
 import sys
 from collections.abc import Iterator, Sequence

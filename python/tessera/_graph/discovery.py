@@ -6,8 +6,6 @@ tells which of them it needs. Where tasks read the chunks of an expression, the 
 those can be computed one by one.
 """
 
-from __future__ import annotations
-
 from collections import Counter
 from collections.abc import Callable, Hashable, Sequence
 from functools import partial

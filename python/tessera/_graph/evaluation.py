@@ -1,8 +1,6 @@
 # SPDX-License-Identifier: Apache-2.0
 """Runs the stages of a compute in order, on the threads of this process or on a cluster."""
 
-from __future__ import annotations
-
 import contextlib
 import time
 from collections import Counter, defaultdict

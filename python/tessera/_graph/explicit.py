@@ -6,8 +6,6 @@ Dask that ends in a hash identifies its task everywhere. Others, such as "x", do
 with the task object and its inputs.
 """
 
-from __future__ import annotations
-
 import contextvars
 import copy
 import functools

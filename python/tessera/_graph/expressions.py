@@ -1,8 +1,6 @@
 # SPDX-License-Identifier: Apache-2.0
 """What staging needs to know about expressions, and how it replaces parts of them."""
 
-from __future__ import annotations
-
 import abc
 import itertools
 import math

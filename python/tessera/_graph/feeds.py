@@ -6,8 +6,6 @@ chunks stream. Otherwise, and where that is not possible, the tasks run before t
 their results are collected in boxes of neighbouring chunks.
 """
 
-from __future__ import annotations
-
 import itertools
 import math
 from collections import Counter

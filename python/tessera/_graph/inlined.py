@@ -5,8 +5,6 @@ Such a chunk is an ordinary task, whose inputs are the tasks that the expression
 session of its own thread, so it can run anywhere: on a worker, or inside a task of the engine.
 """
 
-from __future__ import annotations
-
 import contextvars
 import zlib
 from collections.abc import Sequence

@@ -1,8 +1,6 @@
 # SPDX-License-Identifier: Apache-2.0
 """The names by which plans, profiles and the dashboard show Python functions."""
 
-from __future__ import annotations
-
 from functools import partial
 from typing import Any
 

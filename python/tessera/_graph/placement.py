@@ -1,8 +1,6 @@
 # SPDX-License-Identifier: Apache-2.0
 """Which Python tasks of a compute on a cluster run on the workers, and which in the client."""
 
-from __future__ import annotations
-
 from collections.abc import Hashable, Sequence
 from typing import Any
 

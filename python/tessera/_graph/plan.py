@@ -1,8 +1,6 @@
 # SPDX-License-Identifier: Apache-2.0
 """One plan of the engine: the arrays that a request computes, persists and writes."""
 
-from __future__ import annotations
-
 import contextlib
 import contextvars
 import functools

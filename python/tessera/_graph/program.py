@@ -1,8 +1,6 @@
 # SPDX-License-Identifier: Apache-2.0
 """One program of the engine within a staged compute, and how it gets the results of earlier ones."""
 
-from __future__ import annotations
-
 import contextlib
 from collections import Counter
 from collections.abc import Callable, Sequence

@@ -5,8 +5,6 @@ Within this process such a call runs once, however many tasks of the engine read
 dropped when its last reader has it.
 """
 
-from __future__ import annotations
-
 import math
 import threading
 from collections import ChainMap, defaultdict

@@ -6,16 +6,13 @@ which it was created says, or else as often as its compute says. The scheduler a
 functions on chunks, the task queue to calls on workers, and `retried` to the remaining tasks.
 """
 
-from __future__ import annotations
-
 import itertools
 import operator
 from collections.abc import Callable, Hashable, Iterable, Iterator, Sequence
-from typing import Any, TypeVar
+from typing import Any
 
 from tessera._runtime.errors import UndeclaredError
 
-Result = TypeVar("Result")
 Retries = int | Callable[[Any], int] | None  # a function takes the key of a task
 
 RETRIES_MAX = 32767  # as TESS_RETRIES_MAX
@@ -56,7 +53,7 @@ def chunk_keys(name: str, chunks: Sequence[Sequence[Any]]) -> Iterator[Hashable]
     yield from itertools.product([name], *(range(len(sizes)) for sizes in chunks))
 
 
-def retried(count: int, task: Callable[[], Result]) -> Result:
+def retried[Result](count: int, task: Callable[[], Result]) -> Result:
     """Run a task, and up to `count` more times if it raises an exception."""
     for _ in range(count):
         try:

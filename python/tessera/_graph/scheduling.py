@@ -1,8 +1,6 @@
 # SPDX-License-Identifier: Apache-2.0
 """The options of `compute` and `persist`: where a compute runs, and on how many threads."""
 
-from __future__ import annotations
-
 import contextlib
 import contextvars
 import functools

@@ -7,8 +7,6 @@ buffer, and then it needs the object itself. So a function receives the original
 equals the snapshot, or if a deferred call has written to it before. Otherwise it receives a copy.
 """
 
-from __future__ import annotations
-
 import contextlib
 import operator
 import threading

@@ -1,8 +1,6 @@
 # SPDX-License-Identifier: Apache-2.0
 """What a compute reads: whether it is about to write that too, and through which libraries."""
 
-from __future__ import annotations
-
 import functools
 import os
 from collections.abc import Sequence

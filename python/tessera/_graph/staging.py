@@ -9,8 +9,6 @@ program of them, and reuse/sharing.py looks for smaller arrays to keep. After ea
 compute is divided again.
 """
 
-from __future__ import annotations
-
 from collections import Counter, defaultdict
 from collections.abc import Callable, Container, Hashable, Iterator, Sequence
 from typing import Any, NamedTuple

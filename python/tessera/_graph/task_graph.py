@@ -4,8 +4,6 @@
 Before a call runs, its references are resolved to chunks and to the results of earlier calls.
 """
 
-from __future__ import annotations
-
 import contextlib
 import threading
 import weakref

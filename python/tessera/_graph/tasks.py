@@ -4,8 +4,6 @@
 There may be millions of them, so their arguments are neither copied nor traversed.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable, Hashable, Sequence
 from typing import Any
 

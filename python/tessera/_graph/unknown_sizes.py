@@ -1,8 +1,6 @@
 # SPDX-License-Identifier: Apache-2.0
 """What can be said about the plan of an array whose size is unknown, without computing the size."""
 
-from __future__ import annotations
-
 from typing import Any
 
 import numpy as np

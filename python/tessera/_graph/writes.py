@@ -1,8 +1,6 @@
 # SPDX-License-Identifier: Apache-2.0
 """Writes in three steps, so that several of them can share one plan."""
 
-from __future__ import annotations
-
 import abc
 import contextlib
 from collections.abc import Callable, Iterator, Sequence

@@ -6,8 +6,6 @@ rest. A task adds its entries to the logs (read_logs.py) before it returns, so n
 before its inputs are known. Tasks that run in one process at the same time share their entries.
 """
 
-from __future__ import annotations
-
 import functools
 import os
 import sys

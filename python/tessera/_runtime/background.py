@@ -8,8 +8,6 @@ A task of the engine must not wait for a part, because the persist may need its 
 therefore waits beforehand for the parts that its tasks refer to.
 """
 
-from __future__ import annotations
-
 import atexit
 import concurrent.futures
 import contextlib

@@ -7,8 +7,6 @@ kept, and recognized by identity when they come back. Other sequences give the s
 are read in full.
 """
 
-from __future__ import annotations
-
 from array import array
 from collections.abc import Sequence
 from itertools import accumulate

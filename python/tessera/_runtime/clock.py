@@ -4,22 +4,18 @@
 A pause is recognized only while a thread waits through one of the functions here.
 """
 
-from __future__ import annotations
-
 import time
 from collections.abc import Callable
-from typing import Any, TypeVar
+from typing import Any
 
 from tessera import _core
-
-T = TypeVar("T")
 
 STEP_SECONDS = 0.25
 
 now = _core.clock
 
 
-def attentively(wait: Callable[..., T], *arguments: Any) -> T:
+def attentively[T](wait: Callable[..., T], *arguments: Any) -> T:
     """Call a function that blocks for `STEP_SECONDS` at most."""
     _core.attend(True)
     try:
@@ -52,5 +48,5 @@ def seconds_of(timeout: Any) -> Any:
 
     try:
         return parse_timedelta(timeout)
-    except (KeyError, ValueError):
+    except KeyError, ValueError:
         raise ValueError(f'the timeout {timeout!r} is not a duration such as "30s"') from None

@@ -1,15 +1,10 @@
 # SPDX-License-Identifier: Apache-2.0
 """Dry runs, which find out whether a call can return without computing anything."""
 
-from __future__ import annotations
-
 import threading
 from collections.abc import Callable
-from typing import TypeVar
 
 from tessera import _core
-
-Result = TypeVar("Result")
 
 
 class ComputeNeeded(BaseException):
@@ -34,7 +29,7 @@ def is_dry_run() -> bool:
     return _thread.is_dry
 
 
-def dry_run(call: Callable[[], Result]) -> Result:
+def dry_run[Result](call: Callable[[], Result]) -> Result:
     """Return `call()`, or raise ComputeNeeded where it would compute. Dry runs cannot be nested."""
     try:
         _thread.is_dry = True

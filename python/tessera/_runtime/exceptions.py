@@ -5,8 +5,6 @@ The receiver imports nothing and runs no `__init__` of a user's class. It takes 
 modules that it has loaded, and gives it the arguments and attributes of the original.
 """
 
-from __future__ import annotations
-
 import contextlib
 import json
 from typing import Any

@@ -8,19 +8,15 @@ is still left to the library then, but with a warning.
 docs/reference/fast-paths.md describes each path.
 """
 
-from __future__ import annotations
-
 import contextlib
 import enum
 from collections.abc import Callable, Iterator
-from typing import Any, TypeVar
+from typing import Any
 
 from tessera._runtime import settings
 from tessera._util.warnings import warn
 
 SETTING = "optimization.disable"
-
-Result = TypeVar("Result")
 
 
 class DeclinedError(Exception):
@@ -86,7 +82,7 @@ class FastPath(enum.Enum):
     def decline(self, reason: str) -> None:
         note_declined(self.value, reason)
 
-    def choose(
+    def choose[Result](
         self, function: Callable[..., Result], /, *args: Any, **options: Any
     ) -> Result | None:
         """Return the result of `function`, or None if it declines or is disabled.
@@ -100,13 +96,13 @@ class FastPath(enum.Enum):
             self.decline(str(declined))
             return None
 
-    def attempt(
+    def attempt[Result](
         self, function: Callable[..., Result], /, *args: Any, **options: Any
     ) -> Result | None:
         """Like `choose`, but any other exception only causes a warning."""
         try:
             return self.choose(function, *args, **options)
-        except (MemoryError, Warning):  # the latter is one that the user has turned into an error
+        except MemoryError, Warning:  # the latter is one that the user has turned into an error
             raise
         except Exception as error:
             reason = f"unexpected {type(error).__name__}: {error}"

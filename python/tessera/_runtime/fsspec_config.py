@@ -1,8 +1,6 @@
 # SPDX-License-Identifier: Apache-2.0
 """The `storage_options` that fsspec's configuration supplies, which apply without fsspec too."""
 
-from __future__ import annotations
-
 import contextlib
 import importlib
 import os

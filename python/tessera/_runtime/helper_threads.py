@@ -10,8 +10,6 @@ are wrapped. A thread is a helper for all its life if a function or a helper has
 of a pool is one only while it runs a call that they have submitted.
 """
 
-from __future__ import annotations
-
 import functools
 import importlib
 import threading

@@ -1,8 +1,6 @@
 # SPDX-License-Identifier: Apache-2.0
 """The limit on work that takes a Python object for each chunk."""
 
-from __future__ import annotations
-
 from tessera._runtime.errors import SizeError
 
 CHUNK_OBJECTS_MAX = 50_000_000  # as tasks, they take about 50 GB and an hour

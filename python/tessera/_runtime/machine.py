@@ -1,8 +1,6 @@
 # SPDX-License-Identifier: Apache-2.0
 """What this process may use of its machine."""
 
-from __future__ import annotations
-
 import functools
 import os
 

@@ -1,18 +1,14 @@
 # SPDX-License-Identifier: Apache-2.0
 """Lets large NumPy arrays reuse the memory of those that were just freed (core/py_result.c)."""
 
-from __future__ import annotations
-
 import contextvars
 import math
 import os
 import sys
 from collections.abc import Callable
-from typing import Any, TypeVar
+from typing import Any
 
 from tessera import _core
-
-T = TypeVar("T")
 
 REUSED_BYTES_MIN = 2**22  # as in the extension
 
@@ -23,7 +19,7 @@ def is_reused(*, is_small: bool = False) -> bool:
     return has_room and os.environ.get("TESSERA_REUSE_RESULTS") != "0"
 
 
-def reusing(function: Callable[..., T], *args: Any) -> T:
+def reusing[T](function: Callable[..., T], *args: Any) -> T:
     """Call `function`. The arrays that it creates reuse memory, if NumPy has been imported."""
     make: Any = getattr(sys.modules.get("numpy"), "empty", None)
     api = getattr(getattr(make, "__self__", None), "_ARRAY_API", None)

@@ -5,8 +5,6 @@ It is plain HTML that is updated in place, so it needs no widgets. The computes 
 bar, and a loop does not fill the notebook with them.
 """
 
-from __future__ import annotations
-
 import functools
 import os
 import sys

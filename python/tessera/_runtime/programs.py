@@ -1,8 +1,6 @@
 # SPDX-License-Identifier: Apache-2.0
 """The daemons, which lie in the package, as commands."""
 
-from __future__ import annotations
-
 import os
 import pathlib
 import sys

@@ -1,8 +1,6 @@
 # SPDX-License-Identifier: Apache-2.0
 """Who is told how far a compute has come, and who may stop it on those occasions."""
 
-from __future__ import annotations
-
 import contextlib
 import threading
 from collections.abc import Callable

@@ -6,8 +6,6 @@ which counts as a part of the fingerprint. If a logged file has changed, a run t
 generation, and so is a different write. docs/guide/resume.md specifies the format.
 """
 
-from __future__ import annotations
-
 import contextlib
 import contextvars
 import enum
@@ -102,7 +100,7 @@ def file_state(path: str) -> tuple[int, ...]:
 def _names_in(folder: str) -> list[str]:
     try:
         return sorted(os.listdir(folder))
-    except (FileNotFoundError, NotADirectoryError, PermissionError):
+    except FileNotFoundError, NotADirectoryError, PermissionError:
         return []
 
 
@@ -131,7 +129,7 @@ def _entries_in(folder: str) -> set[Entry]:
                 try:
                     kind, subject, state, host = json.loads(line)
                     entries.add(Entry(Kind(kind), str(subject), tuple(map(int, state)), str(host)))
-                except (TypeError, ValueError):
+                except TypeError, ValueError:
                     entries.add(Entry(Kind.DOUBT, "the log of its reads is damaged"))
     outputs = {x.subject for x in entries if x.kind is Kind.OUTPUT}
     return {x for x in entries if x.kind is Kind.OUTPUT or x.subject not in outputs}

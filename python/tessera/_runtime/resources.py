@@ -1,8 +1,6 @@
 # SPDX-License-Identifier: Apache-2.0
 """Abstract resources, such as {"GPU": 2}, in the form that scheduler/wire/amounts.h reads."""
 
-from __future__ import annotations
-
 import math
 import numbers
 import re

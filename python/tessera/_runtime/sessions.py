@@ -1,8 +1,6 @@
 # SPDX-License-Identifier: Apache-2.0
 """The session that arrays are made and computed in: this process's threads, until a client is open."""
 
-from __future__ import annotations
-
 import contextlib
 import contextvars
 import os

@@ -5,8 +5,6 @@ There are two layers. `assigned` holds what `config.set` was given, by dotted na
 what Dask's files and variables say, which is read when a setting is first needed.
 """
 
-from __future__ import annotations
-
 import contextlib
 import os
 import sys

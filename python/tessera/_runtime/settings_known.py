@@ -1,8 +1,6 @@
 # SPDX-License-Identifier: Apache-2.0
 """Which of Dask's settings Tessera honours, and the values that they have in Dask by default."""
 
-from __future__ import annotations
-
 import math
 from typing import Any
 

@@ -5,8 +5,6 @@ Names keep their spelling, since some of them name environment variables. They a
 hyphens in place of underscores.
 """
 
-from __future__ import annotations
-
 import importlib
 import os
 import site
@@ -94,7 +92,7 @@ def _value_of(text: str) -> Any:
 
     try:
         return ast.literal_eval(text)
-    except (SyntaxError, TypeError, ValueError):
+    except SyntaxError, TypeError, ValueError:
         return WORDS.get(text.lower(), text)
 
 

@@ -6,8 +6,6 @@ an actor or a cache refers to that object, the program is shared. So is a progra
 object, since a library may know it by its process ID alone. python/core/py_interrupt.c asks this.
 """
 
-from __future__ import annotations
-
 import gc
 import sys
 from collections.abc import Collection

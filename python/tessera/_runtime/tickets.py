@@ -2,8 +2,6 @@
 """What Celery's results, Dask's futures and messages have in common: the session in which they are
 asked for, and a ticket to wait on."""
 
-from __future__ import annotations
-
 import ast
 import atexit
 import contextlib

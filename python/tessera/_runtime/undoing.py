@@ -1,13 +1,10 @@
 # SPDX-License-Identifier: Apache-2.0
 """What to undo if the current call or function on chunks fails or is interrupted."""
 
-from __future__ import annotations
-
 import contextvars
 from collections.abc import Callable, Hashable
-from typing import Any, TypeVar
+from typing import Any
 
-T = TypeVar("T")
 Actions = dict[Hashable, Callable[[], None]]
 
 _actions: contextvars.ContextVar[Actions] = contextvars.ContextVar("actions")
@@ -18,7 +15,7 @@ def actions() -> Actions:
     return _actions.get({})
 
 
-def run(function: Callable[..., T], *args: Any) -> T:
+def run[T](function: Callable[..., T], *args: Any) -> T:
     """Call the function of a task. If it raises, run the actions that it has left."""
     own: Actions = {}
     before = _actions.set(own)

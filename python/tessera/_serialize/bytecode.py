@@ -1,8 +1,6 @@
 # SPDX-License-Identifier: Apache-2.0
 """What the code of a function reads, assigns and imports, including the functions inside it."""
 
-from __future__ import annotations
-
 import dis
 import functools
 import importlib.util

@@ -5,8 +5,6 @@ Equal digests mean equal contents. A search that cannot see everything raises `U
 never passes a change off as none.
 """
 
-from __future__ import annotations
-
 import abc
 import marshal
 import os

@@ -5,8 +5,6 @@ Pickle refers to importable functions, classes and modules by name. Those of the
 or assigned to, so here they are taken apart too. Those of libraries count by name and version.
 """
 
-from __future__ import annotations
-
 import contextvars
 import copyreg
 import functools

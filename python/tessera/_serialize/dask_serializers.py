@@ -5,8 +5,6 @@ These send what pickle cannot, such as open HDF5 and NetCDF files. That module t
 so it is loaded only after pickle has failed, or by a program that registers a serializer.
 """
 
-from __future__ import annotations
-
 import inspect
 import sys
 from importlib import import_module

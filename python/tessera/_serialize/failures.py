@@ -1,8 +1,6 @@
 # SPDX-License-Identifier: Apache-2.0
 """Exceptions that travel between processes by pickle, with their attributes, causes and tracebacks."""
 
-from __future__ import annotations
-
 import contextlib
 from typing import Any
 

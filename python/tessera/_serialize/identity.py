@@ -10,8 +10,6 @@ it never contains an address. It is made of two kinds of parts only:
 `id` is safe elsewhere only in a table that holds the object, or that a weak reference clears.
 """
 
-from __future__ import annotations
-
 import os
 import weakref
 from collections import deque

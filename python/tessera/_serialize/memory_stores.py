@@ -5,8 +5,6 @@ The files of that file system belong to one process. Another process would find 
 would take every chunk for the fill value.
 """
 
-from __future__ import annotations
-
 from importlib import import_module
 from typing import Any
 

@@ -6,8 +6,6 @@ the object. A recording keeps the reductions, with copies of the containers and 
 finished pickles, they can be combined freely, and an object that several of them hold stays one object.
 """
 
-from __future__ import annotations
-
 import contextlib
 import io
 import pickle

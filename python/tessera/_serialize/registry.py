@@ -1,18 +1,14 @@
 # SPDX-License-Identifier: Apache-2.0
 """The functions that are registered on a worker, by name. A name is looked up here and never imported."""
 
-from __future__ import annotations
-
 import importlib
 import os
 import sys
 from collections.abc import Callable
 from types import ModuleType
-from typing import Any, TypeVar
+from typing import Any
 
 from tessera._util.moved import current_name
-
-Function = TypeVar("Function", bound=Callable[..., Any])
 
 FUNCTIONS: dict[str, Callable[..., Any]] = {}
 
@@ -43,7 +39,7 @@ def name_of(function: Any) -> str | None:
     return f"{known_as(home)}.{name}"
 
 
-def registered(function: Function) -> Function:
+def registered[Function: Callable[..., Any]](function: Function) -> Function:
     """Register a function of the package on all workers. It must be safe with any arguments."""
     FUNCTIONS[f"{function.__module__}.{function.__name__}"] = function
     return function

@@ -6,8 +6,6 @@ client's memory, which the workers that it has started on its machine open throu
 engine/storage/backend/vault.c does the same for the native backend.
 """
 
-from __future__ import annotations
-
 import contextlib
 import contextvars
 import fcntl

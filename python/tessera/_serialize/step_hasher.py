@@ -1,8 +1,6 @@
 # SPDX-License-Identifier: Apache-2.0
 """Hashes expressions, and remembers the digests of their steps so that only new steps cost time."""
 
-from __future__ import annotations
-
 from collections.abc import Callable
 from typing import Any
 

@@ -5,8 +5,6 @@ A value is reduced to nested tuples of plain data, whose text is hashed. Objects
 pickle would, and functions by their code. What cannot be taken apart equals only itself.
 """
 
-from __future__ import annotations
-
 import contextlib
 import contextvars
 import functools

@@ -6,8 +6,6 @@ the last instruction, so all three must agree. Each frame therefore belongs to a
 compiled to pause at that location. Such a frame keeps no caller alive, and has no local variables.
 """
 
-from __future__ import annotations
-
 import ast
 import functools
 import itertools

@@ -1,8 +1,6 @@
 # SPDX-License-Identifier: Apache-2.0
 """Loads a pickle from memory, also while other threads import the packages that it needs."""
 
-from __future__ import annotations
-
 import io
 import itertools
 import pickle

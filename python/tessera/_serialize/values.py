@@ -2,8 +2,6 @@
 """The values of tasks and messages that the extension does not convert by itself. Nothing is
 unpickled here: what arrives is data, whoever sent it."""
 
-from __future__ import annotations
-
 import struct
 import sys
 from collections.abc import Callable

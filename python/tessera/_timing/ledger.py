@@ -7,8 +7,6 @@ is in, in equal parts. Beside Python tasks, each busy thread of the engine gets 
 Moments without a span are assigned by sampling.
 """
 
-from __future__ import annotations
-
 import enum
 import threading
 import time

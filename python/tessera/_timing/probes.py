@@ -6,8 +6,6 @@ themselves contain no code for the report. Sampling alone would miss short tasks
 tends to get the interpreter's lock just when a task has ended.
 """
 
-from __future__ import annotations
-
 import atexit
 import contextlib
 import functools

@@ -6,8 +6,6 @@ interpreter. A timer thread asks it to, by simulating a signal: no real one is s
 is interrupted. A thread that is inside a long call answers when the call returns, from the same frame.
 """
 
-from __future__ import annotations
-
 import _thread
 import signal
 import sys

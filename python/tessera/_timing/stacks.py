@@ -1,8 +1,6 @@
 # SPDX-License-Identifier: Apache-2.0
 """Whose code a stack is running, and which line of the user's program led there."""
 
-from __future__ import annotations
-
 import functools
 from collections.abc import Iterator
 from types import FrameType

@@ -1,8 +1,6 @@
 # SPDX-License-Identifier: Apache-2.0
 """The text of the report."""
 
-from __future__ import annotations
-
 import linecache
 import os
 from collections.abc import Iterable, Iterator, Mapping, Sequence

@@ -1,8 +1,6 @@
 # SPDX-License-Identifier: Apache-2.0
 """The version of a local file, as engine/base/file_version.h defines it."""
 
-from __future__ import annotations
-
 import os
 from typing import NamedTuple
 

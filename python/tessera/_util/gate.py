@@ -1,8 +1,6 @@
 # SPDX-License-Identifier: Apache-2.0
 """Keeps the tasks that outlive a failed compute away from its targets."""
 
-from __future__ import annotations
-
 import threading
 from concurrent.futures import CancelledError
 from typing import Any

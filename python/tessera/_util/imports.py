@@ -1,8 +1,6 @@
 # SPDX-License-Identifier: Apache-2.0
 """Imports that are safe among threads, and code that runs when another package is imported."""
 
-from __future__ import annotations
-
 import sys
 from collections.abc import Callable
 from typing import Any

@@ -1,8 +1,6 @@
 # SPDX-License-Identifier: Apache-2.0
 """Waiting for the daemon threads of a client, which may be closed while Python exits."""
 
-from __future__ import annotations
-
 import sys
 import threading
 

@@ -1,8 +1,6 @@
 # SPDX-License-Identifier: Apache-2.0
 """Tells installed code, which a name and a version identify, from code that the user may edit."""
 
-from __future__ import annotations
-
 import functools
 import os
 import sys

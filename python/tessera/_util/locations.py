@@ -6,8 +6,6 @@ classes would cover the wrappers that users and libraries write, so objects are 
 attributes. Paths are compared by device and inode, which sees through links and bind mounts.
 """
 
-from __future__ import annotations
-
 import contextlib
 import inspect
 import itertools
@@ -74,7 +72,7 @@ def identity(location: str) -> object:
         return location
     try:
         info = os.stat(location)
-    except (OSError, ValueError):
+    except OSError, ValueError:
         return os.path.realpath(location)
     return info.st_dev, info.st_ino
 
@@ -102,7 +100,7 @@ def _is_array_directory(path: str) -> bool:
     try:
         with open(f"{path}/zarr.json", "rb") as file:
             return bool(json.load(file)["node_type"] == "array")
-    except (OSError, ValueError, LookupError, TypeError):
+    except OSError, ValueError, LookupError, TypeError:
         return os.path.exists(f"{path}/.zarray")
 
 

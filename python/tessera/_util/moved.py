@@ -4,8 +4,6 @@
 Journals and pickles name them by their modules, so these names are stored data.
 """
 
-from __future__ import annotations
-
 import importlib
 import sys
 from importlib.machinery import ModuleSpec

@@ -1,8 +1,6 @@
 # SPDX-License-Identifier: Apache-2.0
 """Traversal of nested containers: lists, tuples, sets, dicts, slices and dataclasses."""
 
-from __future__ import annotations
-
 import copy
 import operator
 from collections import OrderedDict, defaultdict, deque

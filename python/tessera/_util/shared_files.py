@@ -5,15 +5,10 @@ A host may cache names, absent names and attributes for a minute. Code that give
 or to another library therefore refreshes it first. On a local disk, that is a single `stat`.
 """
 
-from __future__ import annotations
-
 import contextlib
 import os
-from typing import TypeVar
 
 from tessera import _core
-
-Path = TypeVar("Path", str, bytes, os.PathLike[str])
 
 
 def absolute(path: str | os.PathLike[str]) -> str:
@@ -35,7 +30,7 @@ def refresh(*paths: str | bytes | os.PathLike[str]) -> None:
         _core.paths_refresh(*map(os.fsencode, paths))
 
 
-def fresh(path: Path) -> Path:
+def fresh[Path: (str, bytes, os.PathLike[str])](path: Path) -> Path:
     """Refresh a path and return it."""
     refresh(path)
     return path

@@ -1,8 +1,6 @@
 # SPDX-License-Identifier: Apache-2.0
 """Types of the standard library that travel as a tag and a plain value, without pickle."""
 
-from __future__ import annotations
-
 import datetime
 import decimal
 import os

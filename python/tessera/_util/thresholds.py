@@ -5,8 +5,6 @@ Tests divide them all with the environment variable TESSERA_THRESHOLD_DIVISOR, s
 take the paths of large ones. engine/base/threshold.h is the counterpart in C.
 """
 
-from __future__ import annotations
-
 import os
 
 _TEXT = os.environ.get("TESSERA_THRESHOLD_DIVISOR", "")

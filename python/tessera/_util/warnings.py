@@ -1,8 +1,6 @@
 # SPDX-License-Identifier: Apache-2.0
 """Warnings that point to the user's code, such as those about arguments without an effect."""
 
-from __future__ import annotations
-
 import contextlib
 import os
 import sys

@@ -5,8 +5,6 @@ The same names are wrapped in both runs. What Dask, xarray and Tessera compute f
 purposes is not observed, because it differs between the runs.
 """
 
-from __future__ import annotations
-
 import contextlib
 import enum
 import functools

@@ -6,8 +6,6 @@ trait of an array, which the arrays that are computed from it inherit. The run o
 use this module.
 """
 
-from __future__ import annotations
-
 import functools
 import itertools
 import math

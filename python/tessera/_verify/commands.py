@@ -1,8 +1,6 @@
 # SPDX-License-Identifier: Apache-2.0
 """Runs a program for `--record` or `--verify`."""
 
-from __future__ import annotations
-
 import contextlib
 import importlib.util
 import os

@@ -1,8 +1,6 @@
 # SPDX-License-Identifier: Apache-2.0
 """Pairs the results of two runs by the lines that made them, and judges each pair."""
 
-from __future__ import annotations
-
 import collections
 import dataclasses
 import enum

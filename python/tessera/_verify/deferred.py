@@ -5,8 +5,6 @@ Such a value says nothing about the write, and differs between releases of Dask.
 write is compared instead.
 """
 
-from __future__ import annotations
-
 import inspect
 from collections.abc import Callable
 from typing import Any

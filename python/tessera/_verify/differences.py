@@ -1,8 +1,6 @@
 # SPDX-License-Identifier: Apache-2.0
 """Compares the summary of an array from Dask with one from Tessera."""
 
-from __future__ import annotations
-
 import functools
 import math
 import re

@@ -5,8 +5,6 @@ A draw then needs no excuse, and results that do not depend on it are judged lik
 works for draws in the main thread. Tasks run in no fixed order, so their draws are only noticed.
 """
 
-from __future__ import annotations
-
 import collections
 import functools
 import hashlib

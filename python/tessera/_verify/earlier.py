@@ -5,8 +5,6 @@ A file that was listed counts as written once its size or time differs from the 
 of a file server does not matter for it. For other files, the time of the run's start decides.
 """
 
-from __future__ import annotations
-
 import contextlib
 import hashlib
 import os

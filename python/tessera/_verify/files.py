@@ -1,8 +1,6 @@
 # SPDX-License-Identifier: Apache-2.0
 """Reads the arrays of the files that a program wrote, with each format's own library."""
 
-from __future__ import annotations
-
 import hashlib
 import importlib
 import importlib.util

@@ -6,8 +6,6 @@ docs/reference/verification.md shows the same list. The names are stable, becaus
 tests refer to them.
 """
 
-from __future__ import annotations
-
 import sys
 from collections.abc import Callable, Mapping
 from typing import Any, NamedTuple

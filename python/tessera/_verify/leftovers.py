@@ -6,8 +6,6 @@ written every Zarr chunk that Dask's run wrote, or if the target did not start w
 Each function returns the reason for a doubt, or "".
 """
 
-from __future__ import annotations
-
 import numpy as np
 
 from tessera._verify import regions

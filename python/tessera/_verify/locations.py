@@ -1,8 +1,6 @@
 # SPDX-License-Identifier: Apache-2.0
 """Finds the file or folder that holds the elements of an array object."""
 
-from __future__ import annotations
-
 import contextlib
 import mmap
 import os

@@ -1,8 +1,6 @@
 # SPDX-License-Identifier: Apache-2.0
 """Measures the elapsed time of a program, and the peak memory of its processes."""
 
-from __future__ import annotations
-
 import collections
 import contextlib
 import os

@@ -1,8 +1,6 @@
 # SPDX-License-Identifier: Apache-2.0
 """Turns the calls of a running program into results."""
 
-from __future__ import annotations
-
 import os
 import warnings
 from collections.abc import Callable, Iterable

@@ -5,8 +5,6 @@ Python reports the files that the program's own code opens. Those of C libraries
 processes are found by a search of the working directory, which takes only files of arrays and tables.
 """
 
-from __future__ import annotations
-
 import collections
 import contextlib
 import gc

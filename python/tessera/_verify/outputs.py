@@ -6,8 +6,6 @@ program ends, or just before it removes, renames or replaces the file. A write t
 to a region of a Zarr store also has a result with just its own elements. Nothing is ever written.
 """
 
-from __future__ import annotations
-
 import dataclasses
 import gc
 import os
@@ -198,7 +196,7 @@ class Outputs:
         """Look at the targets of a call, and summarize the files that it will replace."""
         try:
             found = (targets.of_write if call.kind is calls.Kind.WRITE else targets.of_store)(call)
-        except (TypeError, ValueError):  # the call itself will refuse such arguments
+        except TypeError, ValueError:  # the call itself will refuse such arguments
             found = [Target("an unknown target")]
         return [self._prepare(call, target) for target in found]
 

@@ -5,8 +5,6 @@ The file has one JSON object on each line: a header, the results, and the outcom
 docs/reference/verification.md describes the format.
 """
 
-from __future__ import annotations
-
 import collections
 import dataclasses
 import json
@@ -206,5 +204,5 @@ def load(path: str) -> Recording:
         return Recording(results, outcome, header["version"], header.get("seed", 0))
     except OSError as error:
         raise RecordingError(f"cannot read {path}: {error.strerror}") from None
-    except (ValueError, LookupError, TypeError):
+    except ValueError, LookupError, TypeError:
         raise RecordingError(f"{path} is incomplete or damaged; record it again") from None

@@ -1,8 +1,6 @@
 # SPDX-License-Identifier: Apache-2.0
 """Reads back just the elements that one call writes: an array object, or a region of a target."""
 
-from __future__ import annotations
-
 import dataclasses
 import hashlib
 from collections.abc import Iterator, Mapping

@@ -1,8 +1,6 @@
 # SPDX-License-Identifier: Apache-2.0
 """The text and the exit status of `--verify`."""
 
-from __future__ import annotations
-
 import linecache
 from collections.abc import Iterator
 

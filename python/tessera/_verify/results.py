@@ -1,8 +1,6 @@
 # SPDX-License-Identifier: Apache-2.0
 """Numbers and summarizes the results of one run."""
 
-from __future__ import annotations
-
 import contextlib
 import itertools
 import threading

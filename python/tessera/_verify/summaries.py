@@ -11,8 +11,6 @@ not hide its neighbours. The scale is rounded both down and up to a power of fou
 are nearly equal therefore always have a scale in common.
 """
 
-from __future__ import annotations
-
 import base64
 import hashlib
 import itertools

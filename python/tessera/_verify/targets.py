@@ -1,8 +1,6 @@
 # SPDX-License-Identifier: Apache-2.0
 """Finds out from the arguments or the result of a call what it computes and where it writes."""
 
-from __future__ import annotations
-
 import contextlib
 import hashlib
 import inspect

@@ -1,8 +1,6 @@
 # SPDX-License-Identifier: Apache-2.0
 """Divides a result into named arrays: the items of containers, and the variables of datasets."""
 
-from __future__ import annotations
-
 import dataclasses
 import datetime
 import numbers

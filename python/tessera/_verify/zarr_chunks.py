@@ -4,8 +4,6 @@
 A chunk, in this module, is what one file holds. In a sharded array, that is a shard.
 """
 
-from __future__ import annotations
-
 import itertools
 import os
 from collections.abc import Callable, Sequence

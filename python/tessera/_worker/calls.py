@@ -1,8 +1,6 @@
 # SPDX-License-Identifier: Apache-2.0
 """Pickled calls on threads of the worker's own interpreter, with --run-calls=threads."""
 
-from __future__ import annotations
-
 import contextlib
 import os
 import signal

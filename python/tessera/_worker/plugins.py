@@ -6,8 +6,6 @@ into a file in memory. The runners inherit that file, and compare its counter be
 runner therefore has the worker's plugins whenever it starts, without a message of its own.
 """
 
-from __future__ import annotations
-
 import contextlib
 import fcntl
 import logging
@@ -59,7 +57,7 @@ def _locked(fd: int, how: int) -> Iterator[None]:
         try:
             fcntl.lockf(fd, how | fcntl.LOCK_NB)
             break
-        except (BlockingIOError, PermissionError):
+        except BlockingIOError, PermissionError:
             if attempts_left == 0:
                 raise
             time.sleep(LOCK_PAUSE_SECONDS)

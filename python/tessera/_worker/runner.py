@@ -1,8 +1,6 @@
 # SPDX-License-Identifier: Apache-2.0
 """The Python side of a runner. A worker starts `python -m tessera._worker.runner NAME MODULE…`."""
 
-from __future__ import annotations
-
 import importlib
 import os
 import sys

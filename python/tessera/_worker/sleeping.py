@@ -5,8 +5,6 @@ Python delivers an exception to another thread only between two instructions, so
 would first sleep to the end.
 """
 
-from __future__ import annotations
-
 import functools
 import time
 

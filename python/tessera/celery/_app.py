@@ -9,7 +9,7 @@ import importlib.util
 import os
 import sys
 from collections.abc import Callable, Iterable, Mapping
-from typing import TYPE_CHECKING, Any, Self, TypeVar, cast, overload
+from typing import TYPE_CHECKING, Any, Self, cast, overload
 
 from tessera.celery import _current, _send, _task, canvas, exceptions, result, signals
 from tessera.celery._configured import Configured
@@ -47,8 +47,6 @@ SHARED: list[tuple[Callable[..., Any], dict[str, Any]]] = [
     (lambda values: values, {"name": "celery.accumulate"}),
 ]
 
-
-Base = TypeVar("Base", bound=Task)
 
 SCRIPT_MODULE = "__tessera_main__"  # the name of the main program when a runner loads it
 
@@ -167,7 +165,7 @@ class Celery(Configured):
     @overload
     def task(self, function: Callable[..., Any], /, **options: Any) -> _task.Task: ...
     @overload
-    def task(
+    def task[Base: Task](
         self, /, *, base: type[Base], **options: Any
     ) -> Callable[[Callable[..., Any]], Base]: ...
     @overload
@@ -496,7 +494,9 @@ def _uses_django() -> bool:
 @overload
 def shared_task(function: Callable[..., Any], /, **options: Any) -> Task: ...
 @overload
-def shared_task(*, base: type[Base], **options: Any) -> Callable[[Callable[..., Any]], Base]: ...
+def shared_task[Base: Task](
+    *, base: type[Base], **options: Any
+) -> Callable[[Callable[..., Any]], Base]: ...
 @overload
 def shared_task(**options: Any) -> Callable[[Callable[..., Any]], Task]: ...
 def shared_task(function: Any = None, /, **options: Any) -> Any:

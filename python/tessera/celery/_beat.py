@@ -1,8 +1,6 @@
 # SPDX-License-Identifier: Apache-2.0
 """Sends the periodic tasks of an application when they are due."""
 
-from __future__ import annotations
-
 import datetime
 import json
 import logging

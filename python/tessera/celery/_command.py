@@ -1,8 +1,6 @@
 # SPDX-License-Identifier: Apache-2.0
 """The commands of `tessera -A APP`."""
 
-from __future__ import annotations
-
 import argparse
 import contextlib
 import json

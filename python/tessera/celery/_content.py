@@ -5,8 +5,6 @@ With "json", tuples arrive as lists and keys as strings. The values still travel
 format. With "pickle" they are bytes that only an application that accepts pickle will read.
 """
 
-from __future__ import annotations
-
 import os
 from typing import Any
 

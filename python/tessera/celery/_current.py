@@ -1,8 +1,6 @@
 # SPDX-License-Identifier: Apache-2.0
 """State that all modules of the package share: the current application and request."""
 
-from __future__ import annotations
-
 import logging
 import os
 import threading

@@ -2,8 +2,6 @@
 """The tasks of an application as functions of a runner. _send.py and _outcome.py explain what they
 take and give."""
 
-from __future__ import annotations
-
 import contextlib
 import ctypes
 import datetime

@@ -1,8 +1,6 @@
 # SPDX-License-Identifier: Apache-2.0
 """The results of several tasks."""
 
-from __future__ import annotations
-
 import contextlib
 from collections.abc import Callable, Iterable, Iterator
 from typing import Any

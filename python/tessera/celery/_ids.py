@@ -4,8 +4,6 @@
 An id that is made here is a UUID that contains a random number. Any other id is hashed.
 """
 
-from __future__ import annotations
-
 import array
 import contextlib
 import hashlib

@@ -11,8 +11,6 @@ children         the tasks that it has called
 forward          the id of a task that has taken its place
 """
 
-from __future__ import annotations
-
 import re
 from typing import Any, NamedTuple, cast
 

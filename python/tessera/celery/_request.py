@@ -1,8 +1,6 @@
 # SPDX-License-Identifier: Apache-2.0
 """What a running task knows about its call: `task.request`."""
 
-from __future__ import annotations
-
 import datetime
 import functools
 import os

@@ -6,8 +6,6 @@ options has none. Its "feed" is the result that the task waits for: a ticket, or
 A task in a queue is the function "task@queue" of the scheduler.
 """
 
-from __future__ import annotations
-
 import datetime
 import fnmatch
 import math

@@ -1,8 +1,6 @@
 # SPDX-License-Identifier: Apache-2.0
 """The configuration of an application: `app.conf`."""
 
-from __future__ import annotations
-
 import datetime
 import importlib
 import os

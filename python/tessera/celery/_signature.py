@@ -1,8 +1,6 @@
 # SPDX-License-Identifier: Apache-2.0
 """The signature of one task, and what all parts of a workflow have in common."""
 
-from __future__ import annotations
-
 import copy
 from collections.abc import Mapping
 from typing import Any, ClassVar, Self

@@ -1,8 +1,6 @@
 # SPDX-License-Identifier: Apache-2.0
 """How the commands and each runner of a worker start: they find the application and set up logs."""
 
-from __future__ import annotations
-
 import importlib.util
 import json
 import logging

@@ -6,8 +6,6 @@ the machine's scheduler, unless one is there. That scheduler keeps a journal, so
 outlive it, and the next worker that gets the lock goes on with them.
 """
 
-from __future__ import annotations
-
 import ctypes
 import datetime
 import fcntl

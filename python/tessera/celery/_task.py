@@ -31,7 +31,7 @@ def _checker(function: Callable[..., Any], name: str) -> Callable[..., Any]:
     """Return a function that does nothing, and has the same parameters."""
     try:
         declared = inspect.signature(function, follow_wrapped=False).parameters.values()
-    except (TypeError, ValueError):
+    except TypeError, ValueError:
         return lambda *args, **kwargs: None
     bare = [
         one.replace(annotation=one.empty, default=one.empty if one.default is one.empty else None)

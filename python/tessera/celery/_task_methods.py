@@ -1,8 +1,6 @@
 # SPDX-License-Identifier: Apache-2.0
 """Methods of Task: those that react to events, and those that describe calls for later."""
 
-from __future__ import annotations
-
 from collections.abc import Iterable
 from typing import Any
 

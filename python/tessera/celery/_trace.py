@@ -1,8 +1,6 @@
 # SPDX-License-Identifier: Apache-2.0
 """One run of a task with its handlers, signals and callbacks, on a worker or in eager mode."""
 
-from __future__ import annotations
-
 import contextlib
 import functools
 import inspect

@@ -5,8 +5,6 @@ Unlike in Celery, the caller submits all tasks of a workflow at once, each with 
 waits for. The scheduler then runs the workflow to its end, even if the caller or a worker dies.
 """
 
-from __future__ import annotations
-
 import itertools
 from collections.abc import Iterable, Iterator, Mapping
 from typing import Any, Self

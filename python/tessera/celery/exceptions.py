@@ -1,8 +1,6 @@
 # SPDX-License-Identifier: Apache-2.0
 """Exceptions with the names that they have in `celery.exceptions`."""
 
-from __future__ import annotations
-
 import builtins
 from typing import Any
 

@@ -1,8 +1,6 @@
 # SPDX-License-Identifier: Apache-2.0
 """The results of tasks and of groups, as in `celery.result`."""
 
-from __future__ import annotations
-
 import contextlib
 from collections.abc import Iterator
 from typing import Any

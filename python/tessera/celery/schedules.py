@@ -1,8 +1,6 @@
 # SPDX-License-Identifier: Apache-2.0
 """Schedules for periodic tasks, as in `celery.schedules`."""
 
-from __future__ import annotations
-
 import datetime
 import re
 from collections.abc import Iterable

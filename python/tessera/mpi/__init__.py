@@ -9,8 +9,6 @@ rank.
 call `MPI.Init` yourself.
 """
 
-from __future__ import annotations
-
 from typing import Any
 
 __all__ = ["rc"]

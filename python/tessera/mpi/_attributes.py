@@ -1,8 +1,6 @@
 # SPDX-License-Identifier: Apache-2.0
 """The methods of a communicator that report its fixed properties."""
 
-from __future__ import annotations
-
 from tessera.mpi import _constants
 from tessera.mpi._errors import Constant, unsupported
 from tessera.mpi._point import TAG_MAX

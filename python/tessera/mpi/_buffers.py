@@ -1,10 +1,8 @@
 # SPDX-License-Identifier: Apache-2.0
 """mpi4py's ways to specify a buffer. Each becomes flat arrays that are views of its memory."""
 
-from __future__ import annotations
-
 import itertools
-from typing import Any, TypeAlias
+from typing import Any
 
 import numpy as np
 
@@ -12,7 +10,7 @@ from tessera.mpi._constants import ERR_COUNT, ERR_TRUNCATE
 from tessera.mpi._datatypes import BY_DTYPE, BYTE, Datatype
 from tessera.mpi._errors import Constant, Error
 
-Flat: TypeAlias = "np.ndarray[Any, Any]"
+type Flat = np.ndarray[Any, Any]
 
 IN_PLACE = Constant("IN_PLACE")
 

@@ -1,8 +1,6 @@
 # SPDX-License-Identifier: Apache-2.0
 """The collectives that move buffers."""
 
-from __future__ import annotations
-
 from collections.abc import Callable
 from typing import Any
 

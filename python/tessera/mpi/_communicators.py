@@ -1,13 +1,11 @@
 # SPDX-License-Identifier: Apache-2.0
 """Communicators, and how new ones are made of them."""
 
-from __future__ import annotations
-
 import collections
 import hashlib
 import math
 from collections.abc import Sequence
-from typing import Any, NoReturn, Self, TypeVar
+from typing import Any, NoReturn, Self
 
 import numpy as np
 
@@ -22,8 +20,6 @@ from tessera.mpi._reductions import Reductions
 from tessera.mpi._world import WORLD
 
 INFO_NULL = Constant("INFO_NULL")
-
-Kind = TypeVar("Kind", bound="Comm")
 
 
 def _check_info(info: Any) -> None:
@@ -72,7 +68,7 @@ class Comm(Reductions, ObjectCollectives, Attributes):
             raise ValueError("cannot serialize a communicator that is not predefined")
         return _predefined, (names[self._context],)
 
-    def _derive(self, kind: type[Kind], members: Sequence[int]) -> Kind:
+    def _derive[Kind: Comm](self, kind: type[Kind], members: Sequence[int]) -> Kind:
         """The members have derived equally many communicators of themselves from this one, so they
         agree on a context without a message."""
         self._check()

@@ -1,8 +1,6 @@
 # SPDX-License-Identifier: Apache-2.0
 """The basic datatypes, each of which is a dtype of NumPy."""
 
-from __future__ import annotations
-
 from typing import Any
 
 import numpy as np

@@ -1,8 +1,6 @@
 # SPDX-License-Identifier: Apache-2.0
 """The choice of a grid for a number of ranks."""
 
-from __future__ import annotations
-
 import math
 from collections.abc import Sequence, Sized
 

@@ -1,8 +1,6 @@
 # SPDX-License-Identifier: Apache-2.0
 """Groups: ordered sets of the ranks of the world."""
 
-from __future__ import annotations
-
 from collections.abc import Iterable, Sequence
 
 from tessera.mpi._constants import ERR_RANK, IDENT, SIMILAR, UNDEFINED, UNEQUAL

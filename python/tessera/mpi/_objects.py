@@ -1,8 +1,6 @@
 # SPDX-License-Identifier: Apache-2.0
 """The collectives of pickled objects. As in mpi4py, a rank gets a copy of its own object too."""
 
-from __future__ import annotations
-
 import functools
 from collections.abc import Callable, Iterable
 from typing import Any

@@ -1,8 +1,6 @@
 # SPDX-License-Identifier: Apache-2.0
 """The operations of reductions, on buffers and on objects."""
 
-from __future__ import annotations
-
 import operator
 from collections.abc import Callable
 from typing import Any

@@ -1,8 +1,6 @@
 # SPDX-License-Identifier: Apache-2.0
 """MPI.pickle, by which the lower-case methods turn objects into bytes."""
 
-from __future__ import annotations
-
 import pickle as _pickle
 from collections.abc import Callable
 from typing import Any

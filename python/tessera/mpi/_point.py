@@ -1,8 +1,6 @@
 # SPDX-License-Identifier: Apache-2.0
 """The part of a communicator that sends from one rank to another."""
 
-from __future__ import annotations
-
 import functools
 import itertools
 from collections.abc import Sequence

@@ -1,8 +1,6 @@
 # SPDX-License-Identifier: Apache-2.0
 """The part of a communicator that sends pickled objects from one rank to another."""
 
-from __future__ import annotations
-
 from typing import Any
 
 from tessera._ranks import RECEIVE_NEW, SEND, SEND_SYNCHRONOUS

@@ -5,8 +5,6 @@ Every algorithm combines the ranks from left to right, so the bits of a result d
 timing nor on the length of the buffer.
 """
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 from typing import Any
 

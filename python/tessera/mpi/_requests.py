@@ -1,8 +1,6 @@
 # SPDX-License-Identifier: Apache-2.0
 """Requests, and the rules by which a wait gives up."""
 
-from __future__ import annotations
-
 import threading
 from collections.abc import Callable, Sequence
 from typing import Any

@@ -1,8 +1,6 @@
 # SPDX-License-Identifier: Apache-2.0
 """The status of a receive."""
 
-from __future__ import annotations
-
 from tessera._ranks import CANCELLED, Transfer
 from tessera.mpi._constants import ANY_SOURCE, ANY_TAG, UNDEFINED
 from tessera.mpi._datatypes import BYTE, Datatype

@@ -5,8 +5,6 @@ A non-blocking collective starts all its transfers at once, so it goes on withou
 ones may take several rounds, which need fewer messages.
 """
 
-from __future__ import annotations
-
 import zlib
 from collections.abc import Callable, Iterable, Sequence
 from typing import Any

@@ -6,8 +6,6 @@ later messages go from rank to rank. The launchers share a room of marks (schedu
 which tells of ranks that end without sending a card.
 """
 
-from __future__ import annotations
-
 import atexit
 import contextlib
 import json

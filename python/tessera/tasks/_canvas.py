@@ -2,8 +2,6 @@
 """Calls that are made later, and together. All tasks of a chain or chord are submitted at once, each
 with the results that it waits for as arguments, so it goes on without its caller."""
 
-from __future__ import annotations
-
 import abc
 from collections.abc import Callable, Iterable, Mapping, Sequence
 from dataclasses import dataclass, field, replace

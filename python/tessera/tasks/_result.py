@@ -1,8 +1,6 @@
 # SPDX-License-Identifier: Apache-2.0
 """Results that will come, under Celery's names."""
 
-from __future__ import annotations
-
 from typing import Any
 
 from tessera import _core

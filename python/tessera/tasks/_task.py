@@ -1,8 +1,6 @@
 # SPDX-License-Identifier: Apache-2.0
 """Functions that are called through the queue, and the options of such calls."""
 
-from __future__ import annotations
-
 import datetime
 import functools
 import math

@@ -143,7 +143,7 @@ class Target:
         self.prefix = "memory://" * (program.place == "objects")
         self.path = f"{self.prefix}{self.folder}/data"
 
-    def copy_to(self, folder: str) -> "Target":
+    def copy_to(self, folder: str) -> Target:
         made, objects = Target(self.program, folder), MemoryFileSystem.store
         made.remove()
         with contextlib.suppress(shutil.Error):  # the engine has renamed a temporary file meanwhile

@@ -73,7 +73,7 @@ def test_no_python_name_or_parameter_is_gone():
         name, _, old = line.partition("(")
         try:
             new = signature_of(pkgutil.resolve_name(name))
-        except (ImportError, AttributeError):
+        except ImportError, AttributeError:
             broken.append(f"{name} is gone")
         else:
             if old and not accepts(new, old):

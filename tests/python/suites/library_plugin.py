@@ -41,7 +41,7 @@ def watch_dask():
 def source_of(function):
     try:
         return inspect.getsource(function)
-    except (OSError, TypeError):
+    except OSError, TypeError:
         return ""
 
 

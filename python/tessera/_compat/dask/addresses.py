@@ -1,8 +1,6 @@
 # SPDX-License-Identifier: Apache-2.0
 """Lets the helpers of `distributed.comm` parse the addresses of a local cluster."""
 
-from __future__ import annotations
-
 import importlib
 from typing import NoReturn
 

@@ -1,8 +1,6 @@
 # SPDX-License-Identifier: Apache-2.0
 """Functions of dask.array whose meaning differs from ours."""
 
-from __future__ import annotations
-
 import array
 import contextlib
 import importlib

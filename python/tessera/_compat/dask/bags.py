@@ -5,8 +5,6 @@ Without a client, Dask runs bags in processes and shuffles them on disk. Tessera
 threads, and always shuffles by tasks.
 """
 
-from __future__ import annotations
-
 import copy
 import importlib
 import inspect

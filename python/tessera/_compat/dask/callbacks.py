@@ -6,8 +6,6 @@ are too short to report one by one. They appear as a chain of STEPS tasks, each 
 a further share of them is done. Python tasks appear as themselves.
 """
 
-from __future__ import annotations
-
 import contextlib
 import importlib
 import sys

@@ -4,8 +4,6 @@
 Ours are in the engine. Libraries build their own assertions on this function too.
 """
 
-from __future__ import annotations
-
 import math
 from typing import Any
 

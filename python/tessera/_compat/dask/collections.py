@@ -4,8 +4,6 @@
 Dask optimizes their graphs, and Tessera runs the tasks as delayed calls.
 """
 
-from __future__ import annotations
-
 import importlib
 import math
 from collections.abc import Sequence

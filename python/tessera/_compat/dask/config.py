@@ -1,8 +1,6 @@
 # SPDX-License-Identifier: Apache-2.0
 """What differs in dask.config: settings have defaults, and one that is missing raises KeyError."""
 
-from __future__ import annotations
-
 from typing import Any
 
 from tessera import config as _config

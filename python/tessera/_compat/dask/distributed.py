@@ -4,8 +4,6 @@
 `python -m tessera` serves these in place of the others.
 """
 
-from __future__ import annotations
-
 import atexit
 from typing import Any
 

@@ -1,8 +1,6 @@
 # SPDX-License-Identifier: Apache-2.0
 """The helpers of `distributed.utils` that libraries use most, for when it is not installed."""
 
-from __future__ import annotations
-
 import contextlib
 import logging
 from builtins import TimeoutError

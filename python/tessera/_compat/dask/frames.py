@@ -5,8 +5,6 @@ The method "p2p" is a service of Dask's own workers. The method "tasks" puts the
 same partitions. Every operation that shuffles is lowered to one of the two expressions below.
 """
 
-from __future__ import annotations
-
 import inspect
 from typing import Any
 

@@ -1,8 +1,6 @@
 # SPDX-License-Identifier: Apache-2.0
 """Dask's schedulers and its protocol for collections, as they are in Dask mode."""
 
-from __future__ import annotations
-
 import functools
 import importlib
 from collections.abc import Callable, Mapping

@@ -7,8 +7,6 @@ Tessera does have then replace the original's, so there is only one `Array` and 
 and no name leads to Dask's own `Client`, `Scheduler` or `Worker`.
 """
 
-from __future__ import annotations
-
 import collections
 import dis
 import functools

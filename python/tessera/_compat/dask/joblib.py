@@ -1,8 +1,6 @@
 # SPDX-License-Identifier: Apache-2.0
 """joblib's backend "dask". Its own one depends on the event loop of Dask's client."""
 
-from __future__ import annotations
-
 import importlib
 from collections.abc import Callable
 from typing import Any

@@ -5,8 +5,6 @@ An expression does not record the calls that built it. Unless it is the result o
 its inputs are the nearest arrays in it that still have a handle, and so can be asked for their names.
 """
 
-from __future__ import annotations
-
 import functools
 import hashlib
 import importlib

@@ -1,8 +1,6 @@
 # SPDX-License-Identifier: Apache-2.0
 """The package metadata that Dask and its relatives have in Dask mode."""
 
-from __future__ import annotations
-
 import importlib.metadata
 import pathlib
 from typing import Any

@@ -6,8 +6,6 @@ them. Where Dask's meaning differs from ours, a later source overrides it. All o
 names come from the installed Dask, if there is one (installed.py).
 """
 
-from __future__ import annotations
-
 import contextlib
 import copy
 import importlib.util

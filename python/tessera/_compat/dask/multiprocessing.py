@@ -1,8 +1,6 @@
 # SPDX-License-Identifier: Apache-2.0
 """`dask.multiprocessing.get`. Libraries compare schedulers with it, so it is its own function."""
 
-from __future__ import annotations
-
 from typing import Any
 
 from tessera._compat.dask import graphs

@@ -5,8 +5,6 @@ Where a value cannot be meant for Dask's parameter, NumPy's order still applies.
 tests/python/dask_signatures.py finds such functions.
 """
 
-from __future__ import annotations
-
 import re
 import sys
 from collections.abc import Callable

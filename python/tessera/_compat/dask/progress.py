@@ -1,8 +1,6 @@
 # SPDX-License-Identifier: Apache-2.0
 """Dask's progress bar. It is a callback, so Tessera's own bar takes over on a cluster."""
 
-from __future__ import annotations
-
 from typing import Any
 
 from tessera import diagnostics

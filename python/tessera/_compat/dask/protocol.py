@@ -5,8 +5,6 @@ To Dask, each of our objects is a graph of one task. Its functions get a `Collec
 of the object, whose attributes `dask`, `expr` and `optimize` they would misread.
 """
 
-from __future__ import annotations
-
 import importlib
 import operator
 import os

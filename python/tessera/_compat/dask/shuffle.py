@@ -1,8 +1,6 @@
 # SPDX-License-Identifier: Apache-2.0
 """The names of `distributed.shuffle`. The shuffles of data frames are in frames.py."""
 
-from __future__ import annotations
-
 from typing import Any, NoReturn
 
 __all__ = ["ShuffleSchedulerPlugin", "ShuffleWorkerPlugin", "rechunk_p2p"]

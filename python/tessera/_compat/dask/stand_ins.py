@@ -1,8 +1,6 @@
 # SPDX-License-Identifier: Apache-2.0
 """Names that libraries import from Dask even where they build no graphs, for when it is absent."""
 
-from __future__ import annotations
-
 import abc
 from collections.abc import Hashable, Mapping
 from typing import Any, NoReturn

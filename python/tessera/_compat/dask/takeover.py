@@ -6,8 +6,6 @@ again. An object that Dask has made would mix the two libraries, and so would a 
 imported Dask for itself. Nothing is changed if there is such an object or library.
 """
 
-from __future__ import annotations
-
 import gc
 import importlib
 import sys

@@ -1,8 +1,6 @@
 # SPDX-License-Identifier: Apache-2.0
 """`assert_eq` for arrays. Dask's own expects to find the chunks of a persisted array in its graph."""
 
-from __future__ import annotations
-
 import importlib
 from typing import Any
 

@@ -5,8 +5,6 @@ Its tokens name the tasks of data frames and bags. It would learn about masks fr
 which Tessera replaces.
 """
 
-from __future__ import annotations
-
 import importlib
 from typing import Any
 

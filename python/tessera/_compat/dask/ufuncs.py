@@ -1,8 +1,6 @@
 # SPDX-License-Identifier: Apache-2.0
 """The element-wise functions of dask.array, which call NumPy's if no argument is lazy."""
 
-from __future__ import annotations
-
 import functools
 from collections.abc import Callable
 from typing import Any

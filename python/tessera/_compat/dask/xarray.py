@@ -1,8 +1,6 @@
 # SPDX-License-Identifier: Apache-2.0
 """Leaves xarray with one chunk manager, ours, which it knows as "dask", and with local locks."""
 
-from __future__ import annotations
-
 from typing import Any
 
 from xarray.namedarray import daskmanager, parallelcompat, pycompat

@@ -1,8 +1,6 @@
 # SPDX-License-Identifier: Apache-2.0
 """The chunks that a grouped reduction has on Dask. They depend on the method that flox chooses."""
 
-from __future__ import annotations
-
 import itertools
 import math
 import sys

@@ -4,8 +4,6 @@
 `method`, `engine` and `reindex` tell flox how to build a Dask graph. They do not change a result.
 """
 
-from __future__ import annotations
-
 import functools
 import math
 from typing import Any

@@ -5,8 +5,6 @@
 broadcasts against the last axes of the array.
 """
 
-from __future__ import annotations
-
 import math
 from collections.abc import Callable, Iterator, Sequence
 from typing import Any

@@ -4,8 +4,6 @@
 This serves the calls for which the engine is not sure to have flox's meaning.
 """
 
-from __future__ import annotations
-
 import functools
 import warnings
 from typing import Any

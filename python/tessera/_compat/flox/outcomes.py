@@ -6,8 +6,6 @@ A call that flox refuses for the sample is declined. Functions import flox thems
 workers without it import this module.
 """
 
-from __future__ import annotations
-
 import warnings
 from collections.abc import Callable
 from typing import Any, NamedTuple

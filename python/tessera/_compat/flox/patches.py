@@ -1,8 +1,6 @@
 # SPDX-License-Identifier: Apache-2.0
 """flox would load our arrays or build Dask graphs of them, so they go to Tessera's group-by."""
 
-from __future__ import annotations
-
 from typing import Any
 
 import numpy as np

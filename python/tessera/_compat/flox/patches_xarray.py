@@ -4,8 +4,6 @@
 Our times are passed on as exact durations from the epoch instead.
 """
 
-from __future__ import annotations
-
 from typing import Any
 
 import numpy as np

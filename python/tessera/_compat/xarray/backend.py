@@ -7,8 +7,6 @@ Variables come undecoded from store.py, and xarray decodes them. When they are c
 `array_behind` turns masks and scales into operations of the library, so no Python runs for a chunk.
 """
 
-from __future__ import annotations
-
 from functools import partial
 from typing import Any
 

@@ -4,8 +4,6 @@
 The dtypes of Tessera's arrays have no metadata otherwise.
 """
 
-from __future__ import annotations
-
 from typing import Any
 
 import numpy as np

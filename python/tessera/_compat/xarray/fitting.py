@@ -1,8 +1,6 @@
 # SPDX-License-Identifier: Apache-2.0
 """xarray's `polyfit`, as an expression of the engine."""
 
-from __future__ import annotations
-
 import functools
 from typing import Any
 

@@ -5,8 +5,6 @@ xarray itself would make one expression for each group. Here the engine computes
 xarray's own code gives the dtypes, from a sample, and everything else, from a stand-in.
 """
 
-from __future__ import annotations
-
 import warnings
 from collections.abc import Callable, Hashable, Mapping
 from functools import partial

@@ -5,8 +5,6 @@ GDAL needs up to a dozen consecutive requests for a file, and caches their answe
 one or two more, for NetCDF too. An error here comes up again when the file is opened.
 """
 
-from __future__ import annotations
-
 import contextlib
 from collections.abc import Callable, Iterator, Mapping, Sequence
 from concurrent.futures import Future, ThreadPoolExecutor, wait

@@ -1,8 +1,6 @@
 # SPDX-License-Identifier: Apache-2.0
 """xarray's linear and nearest `interp`, as expressions that read only the neighbours of new labels."""
 
-from __future__ import annotations
-
 import functools
 import inspect
 from collections.abc import Hashable

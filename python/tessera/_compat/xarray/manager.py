@@ -1,8 +1,6 @@
 # SPDX-License-Identifier: Apache-2.0
 """The chunk manager, through which xarray creates, computes and stores arrays of Tessera."""
 
-from __future__ import annotations
-
 import functools
 import importlib
 from collections.abc import Callable

@@ -5,8 +5,6 @@ It is one function on chunks, which puts the labels back around them. What that 
 as objects, a delayed argument or many variables, is one delayed call for each block instead.
 """
 
-from __future__ import annotations
-
 import contextlib
 import copy
 import math

@@ -6,8 +6,6 @@ then closed and handed over. Variables that need xarray's engine, such as string
 memory by the same plan, and written last. If they are large, that engine writes all variables.
 """
 
-from __future__ import annotations
-
 import contextlib
 import functools
 import itertools

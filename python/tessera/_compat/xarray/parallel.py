@@ -1,8 +1,6 @@
 # SPDX-License-Identifier: Apache-2.0
 """What `open_mfdataset(parallel=True)` uses in place of Dask: `delayed` and `compute`."""
 
-from __future__ import annotations
-
 import functools
 from collections.abc import Callable
 from typing import Any

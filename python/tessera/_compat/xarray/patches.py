@@ -1,8 +1,6 @@
 # SPDX-License-Identifier: Apache-2.0
 """The operations of xarray that Tessera wraps. writers/patches.py has those that write files."""
 
-from __future__ import annotations
-
 import functools
 import inspect
 import sys

@@ -5,8 +5,6 @@ Chunking used to leave such variables in memory, so programs use them in ways th
 for chunked arrays. The wrappers compute what these uses need, except under `python -m tessera`.
 """
 
-from __future__ import annotations
-
 import contextlib
 import datetime
 import functools

@@ -1,8 +1,6 @@
 # SPDX-License-Identifier: Apache-2.0
 """The wrappers of rioxarray."""
 
-from __future__ import annotations
-
 import os
 from typing import Any
 

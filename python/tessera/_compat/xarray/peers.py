@@ -5,8 +5,6 @@ A *peer* is such a store for the group that is being opened. With it, attributes
 those of xarray's engine by construction.
 """
 
-from __future__ import annotations
-
 import mmap
 import os
 from collections.abc import Callable
@@ -39,7 +37,7 @@ def _of_zarr(where: Any, group: str, options: dict[str, Any]) -> Any:
     if options.get("consolidated") is None:
         try:
             return _of_zarr(where, group, options | {"consolidated": True})
-        except (KeyError, ValueError):  # of zarr-python 2 and 3
+        except KeyError, ValueError:  # of zarr-python 2 and 3
             return _of_zarr(where, group, options | {"consolidated": False})
     return backends.ZarrStore.open_group(where, group=group or None, **options)
 

@@ -5,8 +5,6 @@ They import the rest of Tessera, which patches xarray, only when a program choos
 error here would break xarray for all arrays, so they use nothing but its public classes.
 """
 
-from __future__ import annotations
-
 import importlib
 import sys
 from collections.abc import Iterable, Mapping

@@ -1,8 +1,6 @@
 # SPDX-License-Identifier: Apache-2.0
 """Quantities with units that wrap a lazy array, so that the engine computes their magnitudes."""
 
-from __future__ import annotations
-
 from functools import partial
 from typing import Any
 

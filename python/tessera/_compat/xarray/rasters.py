@@ -5,8 +5,6 @@ GDAL supplies all metadata, including that of sidecar files, and the engine supp
 pixels. Masks and scales become operations, which are first compared with rioxarray's on a sample.
 """
 
-from __future__ import annotations
-
 import inspect
 import os
 import threading

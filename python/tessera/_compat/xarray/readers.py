@@ -6,8 +6,6 @@ reader takes is read by calling its engine, with the checks of unchanged.py. xar
 attributes that it read on opening, so Tessera must not read a file that has changed since then.
 """
 
-from __future__ import annotations
-
 import math
 import os
 from functools import partial

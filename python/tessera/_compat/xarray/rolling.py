@@ -5,8 +5,6 @@ xarray's own code runs on a sample of a few elements in memory. That shows wheth
 bottleneck, and gives the dtype, the name and the attributes of the result.
 """
 
-from __future__ import annotations
-
 import contextlib
 import copy
 import itertools

@@ -5,8 +5,6 @@ xarray applies a function to each group, joins the results, and then labels, ord
 reindexes them. A stand-in runs all of that code, but supplies the data of all groups at once.
 """
 
-from __future__ import annotations
-
 import copy
 import functools
 from collections.abc import Callable, Hashable, Mapping

@@ -5,8 +5,6 @@ A variable has the metadata that xarray's own engine gives it, if that engine is
 open the store; otherwise that of its entry. Its elements are read by the library where it can.
 """
 
-from __future__ import annotations
-
 import io
 import os
 import threading

@@ -5,8 +5,6 @@ xarray declares the width of the input for them. Under `python -m tessera` they 
 on Dask, and a compute corrects it. Otherwise they have the width 0. Neither may be relied on.
 """
 
-from __future__ import annotations
-
 import weakref
 from typing import Any
 

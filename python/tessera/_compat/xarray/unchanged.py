@@ -5,8 +5,6 @@ xarray decodes by the attributes that it read on opening, but its engines read w
 path later. A check costs a `stat` while the file is as it was, and compares metadata otherwise.
 """
 
-from __future__ import annotations
-
 import json
 import os
 from collections.abc import Mapping
@@ -105,7 +103,7 @@ class ZarrCheck:
         options = {} if zarr.__version__.startswith("2.") else {"zarr_format": self.format}
         try:
             now = _of_zarr(zarr.open_array(self.path, mode="r", **options), self.then[0])
-        except (FileNotFoundError, KeyError, ValueError):  # it is no array of that format
+        except FileNotFoundError, KeyError, ValueError:  # it is no array of that format
             return False
         return _still_holds(self.then, now)
 

@@ -5,8 +5,6 @@ One thread of that process runs the methods of all its actors in order. Coroutin
 event loop, and another thread takes over while they wait.
 """
 
-from __future__ import annotations
-
 import contextlib
 import contextvars
 import threading

@@ -1,8 +1,6 @@
 # SPDX-License-Identifier: Apache-2.0
 """The pickles and stored values that this process has used recently."""
 
-from __future__ import annotations
-
 import os
 import threading
 import time

@@ -5,8 +5,6 @@ The scheduler itself runs no Python. Its companion is a thread of a Python proce
 which takes these calls from the task queue.
 """
 
-from __future__ import annotations
-
 import asyncio
 import contextlib
 import inspect

@@ -1,8 +1,6 @@
 # SPDX-License-Identifier: Apache-2.0
 """Where the calls of one client run: by name, pickled on the workers, or in its own process."""
 
-from __future__ import annotations
-
 import concurrent.futures
 import contextlib
 import contextvars

@@ -5,8 +5,6 @@ The queue sends a request to a process that has the first of its objects, and fa
 none. objects.py answers it.
 """
 
-from __future__ import annotations
-
 import marshal
 from collections.abc import Iterable, Sequence
 from typing import Any, NamedTuple

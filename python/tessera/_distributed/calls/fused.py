@@ -5,8 +5,6 @@ An input is fetched when it is first read, and an output is stored as soon as it
 results in between make the process grow, they are stored too, where the worker can spill them.
 """
 
-from __future__ import annotations
-
 import contextlib
 import time
 from collections.abc import Sequence

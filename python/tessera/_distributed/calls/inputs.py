@@ -1,8 +1,6 @@
 # SPDX-License-Identifier: Apache-2.0
 """How a call gets the results that it takes."""
 
-from __future__ import annotations
-
 import contextlib
 from collections.abc import Iterator, Sequence
 from typing import Any

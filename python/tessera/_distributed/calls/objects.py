@@ -9,8 +9,6 @@ A worker that runs calls on its own threads keeps all but the smallest results i
 may be killed with its call, so it keeps only those that cannot be pickled.
 """
 
-from __future__ import annotations
-
 import contextlib
 import itertools
 import marshal
@@ -245,7 +243,7 @@ def _export(label: str, wanted: Sequence[PersistedArray], wants_pickles: bool) -
         return [(x.token in entries and not _is_lost(entries[x.token])) or None for x in wanted]
     try:
         made = _pickles(entries, payloads.INLINE_BYTES_MAX)
-    except (ConnectionError, TimeoutError):  # no worker is left that could store them
+    except ConnectionError, TimeoutError:  # no worker is left that could store them
         made = {}
     for token, payload in made.items():
         if _is_stranded(entries[token]):

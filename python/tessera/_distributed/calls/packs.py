@@ -4,8 +4,6 @@
 Every stored array costs the scheduler a record and several messages, so small results share one.
 """
 
-from __future__ import annotations
-
 import itertools
 from typing import Any
 

@@ -15,8 +15,6 @@ The detail of an argument is the hash of its pickle. That of a result is one of 
 A call with several results returns a dict of their payloads.
 """
 
-from __future__ import annotations
-
 import functools
 import io
 import itertools
@@ -205,7 +203,7 @@ def borrowed(home: _core.Session, array: PersistedArray) -> Any:
         return _core.alias(array.array)
     try:
         return array.borrowed(home)
-    except (ConnectionError, TimeoutError):
+    except ConnectionError, TimeoutError:
         raise
     except (OSError, ValueError, RuntimeError) as error:
         raise Lost(array.token) from error
@@ -216,7 +214,7 @@ def _computed(home: _core.Session, arrays: Sequence[Any]) -> list[Any]:
     outs = [memory.empty(x.shape, x.dtype) for x in arrays]
     try:
         _core.compute(home, tuple(arrays), tuple(outs), None)
-    except (ConnectionError, TimeoutError):
+    except ConnectionError, TimeoutError:
         raise
     except (OSError, ValueError, RuntimeError) as error:
         raise Lost() from error
@@ -301,7 +299,7 @@ def pack(
             buffers if stores and not recovers else None,
             None if stores else inline_max,
         )
-    except (ConnectionError, TimeoutError, MemoryError, TooLarge):
+    except ConnectionError, TimeoutError, MemoryError, TooLarge:
         raise
     except Exception as error:
         raise Unpicklable(error) from None

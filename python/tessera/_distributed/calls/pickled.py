@@ -1,8 +1,6 @@
 # SPDX-License-Identifier: Apache-2.0
 """Runs pickled calls. Only a worker with --allow-pickle offers this, or its runners."""
 
-from __future__ import annotations
-
 import base64
 import contextlib
 import marshal

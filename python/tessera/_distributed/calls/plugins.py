@@ -1,8 +1,6 @@
 # SPDX-License-Identifier: Apache-2.0
 """Worker plugins, and how one process keeps its plugins in line with those of its cluster."""
 
-from __future__ import annotations
-
 import importlib
 import logging
 import os

@@ -1,8 +1,6 @@
 # SPDX-License-Identifier: Apache-2.0
 """Estimates the memory of an object from a sample of its parts, and measures that of the process."""
 
-from __future__ import annotations
-
 import contextlib
 import gc
 import itertools

@@ -4,8 +4,6 @@
 All but the variables are pickled into a private file, and become the first plugins of the worker.
 """
 
-from __future__ import annotations
-
 import importlib
 import marshal
 import os

@@ -6,8 +6,6 @@ worker that has it: a later call finds that out, and fails. Then the client subm
 made the result. For that, a Call remembers the calls of its inputs, but not their results.
 """
 
-from __future__ import annotations
-
 import base64
 import contextlib
 import itertools
@@ -18,7 +16,7 @@ import weakref
 import zlib
 from collections.abc import Callable, Iterable, Iterator, Sequence
 from concurrent.futures import CancelledError
-from typing import Any, NamedTuple, TypeVar
+from typing import Any, NamedTuple
 
 from tessera import _core
 from tessera._distributed.calls import exports, payloads, threads
@@ -34,7 +32,6 @@ LOOSE_SECONDS = 0.5
 SMALL_BYTES_MAX = 2**11  # of a result that is no larger than the record of its call
 INLINE_BYTES_MAX = 2**24  # of all other results that stay in the client and the scheduler
 AHEAD_BYTES = 2**25  # of the objects that are pickled before they are read
-T = TypeVar("T")
 USUAL: tickets.Options = (0, 0, 0, 0, 0, 0)
 STATUSES = {"TESS_OK": "finished", "TESS_ECANCELLED": "cancelled"}
 
@@ -392,7 +389,7 @@ def _export_some(tasks: Iterable[TaskState | None]) -> None:
         task.export = found.get(token)
 
 
-def reading_ahead(items: Sequence[T], task_of: Callable[[T], TaskState | None]) -> Iterator[T]:
+def reading_ahead[T](items: Sequence[T], task_of: Callable[[T], TaskState | None]) -> Iterator[T]:
     """Yield `items`, whose results the caller reads. Objects are requested many at a time."""
     for index, item in enumerate(items):
         if (task := task_of(item)) is not None and task.wait(None) and _lacks_export(task):

@@ -1,8 +1,6 @@
 # SPDX-License-Identifier: Apache-2.0
 """Threads that run calls, in a worker, a runner or the client's own process, and what a call knows."""
 
-from __future__ import annotations
-
 import contextlib
 import functools
 import os

@@ -1,8 +1,6 @@
 # SPDX-License-Identifier: Apache-2.0
 """The handles of actors, which calls/actors.py runs."""
 
-from __future__ import annotations
-
 import concurrent.futures
 import functools
 from collections.abc import Callable, Generator

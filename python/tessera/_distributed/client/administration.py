@@ -1,15 +1,13 @@
 # SPDX-License-Identifier: Apache-2.0
 """What a client tells about its cluster, and does to all of its workers."""
 
-from __future__ import annotations
-
 import concurrent.futures
 import functools
 import html
 import os
 import time
 from collections.abc import Callable, Iterable
-from typing import Any, ParamSpec, cast
+from typing import Any, cast
 
 from tessera import _core
 from tessera._distributed.calls import event_loop, pickled, threads
@@ -23,10 +21,8 @@ from tessera._runtime.clock import seconds_of
 
 SETTLE_SECONDS = 0.25
 
-P = ParamSpec("P")
 
-
-def awaitable(method: Callable[P, Any]) -> Callable[P, Any]:
+def awaitable[**P](method: Callable[P, Any]) -> Callable[P, Any]:
     """Make a method return a coroutine if its client is asynchronous, or `asynchronous` is true.
 
     The method declares that keyword, so that help() and editors show it, but never receives it.

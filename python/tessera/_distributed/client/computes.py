@@ -1,8 +1,6 @@
 # SPDX-License-Identifier: Apache-2.0
 """Client.compute(): futures for arrays and delayed values."""
 
-from __future__ import annotations
-
 import concurrent.futures
 import contextlib
 import copy

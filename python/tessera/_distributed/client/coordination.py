@@ -5,8 +5,6 @@ They use their own connection, so that functions on chunks can use them while th
 connection is busy with the computation.
 """
 
-from __future__ import annotations
-
 import contextlib
 from collections.abc import Iterator
 from typing import Any, Self

@@ -1,8 +1,6 @@
 # SPDX-License-Identifier: Apache-2.0
 """Published datasets: futures and collections that all clients of a cluster can get by name."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator, MutableMapping
 from typing import Any
 

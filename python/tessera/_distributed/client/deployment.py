@@ -1,8 +1,6 @@
 # SPDX-License-Identifier: Apache-2.0
 """The methods of a client that deployment scripts use."""
 
-from __future__ import annotations
-
 import contextlib
 import functools
 import json

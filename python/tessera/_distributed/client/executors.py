@@ -1,8 +1,6 @@
 # SPDX-License-Identifier: Apache-2.0
 """A client as an executor of concurrent.futures, and its event loop."""
 
-from __future__ import annotations
-
 import concurrent.futures
 import functools
 import inspect

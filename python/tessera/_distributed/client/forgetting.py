@@ -1,8 +1,6 @@
 # SPDX-License-Identifier: Apache-2.0
 """fire_and_forget() for a compute whose calls are submitted by a thread of the client."""
 
-from __future__ import annotations
-
 import contextvars
 import threading
 import weakref

@@ -1,8 +1,6 @@
 # SPDX-License-Identifier: Apache-2.0
 """The futures of dask.distributed: of submitted calls, and of computes."""
 
-from __future__ import annotations
-
 import concurrent.futures
 import functools
 import os

@@ -6,8 +6,6 @@ of a submitted node is its run. That is held only by the runs that read it, so i
 the last of them succeeds.
 """
 
-from __future__ import annotations
-
 import contextlib
 import functools
 import operator
@@ -351,7 +349,7 @@ class ClientQueue(Queue):
             remote = RemoteValues(self._how, self._blocks)
             try:
                 return run(remote)
-            except (OSError, RuntimeError):
+            except OSError, RuntimeError:
                 if not remote.replace_lost():
                     raise
         return run(RemoteValues(self._how, self._blocks))

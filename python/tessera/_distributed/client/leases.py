@@ -1,8 +1,6 @@
 # SPDX-License-Identifier: Apache-2.0
 """The leases of locks and semaphores, which the scheduler grants (scheduler/queue/queue_lease.c)."""
 
-from __future__ import annotations
-
 import contextlib
 import os
 from enum import IntEnum

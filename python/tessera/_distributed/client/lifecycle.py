@@ -1,8 +1,6 @@
 # SPDX-License-Identifier: Apache-2.0
 """The methods of Client that retire and restart workers, and read their logs."""
 
-from __future__ import annotations
-
 import contextlib
 import operator
 import time

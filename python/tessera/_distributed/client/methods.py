@@ -1,8 +1,6 @@
 # SPDX-License-Identifier: Apache-2.0
 """The methods of Client that start work and fetch its results."""
 
-from __future__ import annotations
-
 import concurrent.futures
 import itertools
 import os

@@ -1,8 +1,6 @@
 # SPDX-License-Identifier: Apache-2.0
 """Dask's MultiLock, which consists of one Lock per name."""
 
-from __future__ import annotations
-
 import contextlib
 import random
 from collections.abc import Iterable

@@ -1,8 +1,6 @@
 # SPDX-License-Identifier: Apache-2.0
 """The bases of objects that have a name on the scheduler, and their connections."""
 
-from __future__ import annotations
-
 import concurrent.futures
 import contextlib
 import os

@@ -1,8 +1,6 @@
 # SPDX-License-Identifier: Apache-2.0
 """futures_of(): futures for the parts of persisted collections, which are made on demand."""
 
-from __future__ import annotations
-
 import contextlib
 import functools
 from collections.abc import Callable, Hashable, Iterator

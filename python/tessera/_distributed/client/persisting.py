@@ -1,8 +1,6 @@
 # SPDX-License-Identifier: Apache-2.0
 """Futures for the results of a persist that runs in the background (_runtime/background.py)."""
 
-from __future__ import annotations
-
 import concurrent.futures
 import contextlib
 import functools

@@ -1,8 +1,6 @@
 # SPDX-License-Identifier: Apache-2.0
 """Turns the options `workers` and `resources` into the names under which calls are queued."""
 
-from __future__ import annotations
-
 import itertools
 from collections.abc import Iterator
 from typing import Any

@@ -1,8 +1,6 @@
 # SPDX-License-Identifier: Apache-2.0
 """An operator's questions to the scheduler, and through it to the workers."""
 
-from __future__ import annotations
-
 import enum
 import os
 import struct

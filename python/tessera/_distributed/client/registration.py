@@ -1,8 +1,6 @@
 # SPDX-License-Identifier: Apache-2.0
 """The methods of Client that register worker plugins and upload files."""
 
-from __future__ import annotations
-
 import atexit
 import functools
 import marshal

@@ -9,8 +9,6 @@ a worker stops waiting for a client that is silent, and later stops sending to i
 All names start with `TABLE`, by which the scheduler can tell these messages from work.
 """
 
-from __future__ import annotations
-
 import builtins
 import contextlib
 import functools
@@ -41,7 +39,7 @@ def _file_of(stream: Any) -> str | None:
     """Identify an open file, so that two processes can tell whether they write to the same."""
     try:
         found = os.fstat(stream if type(stream) is int else stream.fileno())
-    except (AttributeError, OSError, ValueError):
+    except AttributeError, OSError, ValueError:
         return None
     return f"{os.uname().nodename} {found.st_dev} {found.st_ino}"
 

@@ -5,8 +5,6 @@ A small result goes through the client into the pickle of a function. A large on
 array of bytes on the workers, which becomes an input of the engine's tasks.
 """
 
-from __future__ import annotations
-
 import weakref
 from collections.abc import Sequence
 from typing import Any

@@ -1,8 +1,6 @@
 # SPDX-License-Identifier: Apache-2.0
 """An HTML report of what a cluster did."""
 
-from __future__ import annotations
-
 import contextlib
 import os
 import pathlib

@@ -1,8 +1,6 @@
 # SPDX-License-Identifier: Apache-2.0
 """What a client asks of its scheduler, and what it leaves there for other clients."""
 
-from __future__ import annotations
-
 import contextlib
 import functools
 import operator

@@ -5,8 +5,6 @@ A worker may have something else at the same address, so it must find an object 
 A worker that is silent has probably died. If not, it is checked when it writes, or afterwards.
 """
 
-from __future__ import annotations
-
 import os
 from collections.abc import Callable, Sequence
 from typing import Any

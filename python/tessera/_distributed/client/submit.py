@@ -1,8 +1,6 @@
 # SPDX-License-Identifier: Apache-2.0
 """Client.submit() and map(): their keywords, the keys of their calls, and where these run."""
 
-from __future__ import annotations
-
 import inspect
 import itertools
 import os
@@ -34,7 +32,7 @@ def _accepts(function: Callable[..., Any], keyword: str) -> bool:
     try:
         signature = inspect.signature(function.run if isinstance(function, Task) else function)
         signature.bind_partial(**{keyword: None})
-    except (TypeError, ValueError):
+    except TypeError, ValueError:
         return False
     return True
 

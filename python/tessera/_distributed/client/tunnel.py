@@ -1,8 +1,6 @@
 # SPDX-License-Identifier: Apache-2.0
 """A client on another machine than its scheduler: where it connects, and its dashboard's link."""
 
-from __future__ import annotations
-
 import json
 import os
 import re
@@ -61,7 +59,7 @@ def _shows(link: str, status: dict[str, Any]) -> bool:
         connection.request("GET", f"{parts.path}status.json")
         found = json.loads(connection.getresponse().read())
         return all(found[key] == status[key] for key in ("address", "epoch"))
-    except (OSError, ValueError, LookupError, TypeError, http.client.HTTPException):
+    except OSError, ValueError, LookupError, TypeError, http.client.HTTPException:
         return False
     finally:
         connection.close()

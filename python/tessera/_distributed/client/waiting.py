@@ -1,8 +1,6 @@
 # SPDX-License-Identifier: Apache-2.0
 """Waiting for several futures: as_completed, wait and progress."""
 
-from __future__ import annotations
-
 import concurrent.futures
 import contextlib
 import threading

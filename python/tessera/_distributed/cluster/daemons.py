@@ -1,8 +1,6 @@
 # SPDX-License-Identifier: Apache-2.0
 """Daemons that are children of this process, and end with it."""
 
-from __future__ import annotations
-
 import contextlib
 import fcntl
 import json

@@ -1,8 +1,6 @@
 # SPDX-License-Identifier: Apache-2.0
 """How many workers the work of a cluster calls for, by the status of its scheduler."""
 
-from __future__ import annotations
-
 import math
 from typing import Any, NamedTuple
 

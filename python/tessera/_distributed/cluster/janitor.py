@@ -5,8 +5,6 @@ Its argument is JSON: the `sessions` of the daemons, the `commands` to run, the 
 `sockets` of the program itself.
 """
 
-from __future__ import annotations
-
 import contextlib
 import glob
 import json

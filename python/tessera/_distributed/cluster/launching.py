@@ -1,8 +1,6 @@
 # SPDX-License-Identifier: Apache-2.0
 """What `Scheduler`, `Worker` and their launchers share: life cycle, status and shutdown."""
 
-from __future__ import annotations
-
 import contextlib
 import json
 import weakref

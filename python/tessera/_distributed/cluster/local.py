@@ -1,8 +1,6 @@
 # SPDX-License-Identifier: Apache-2.0
 """A scheduler and workers that are children of this process."""
 
-from __future__ import annotations
-
 import contextlib
 import json
 import math

@@ -5,8 +5,6 @@ All of Dask's launchers and commands end up creating these. Each object runs one
 process. Launchers wait for certain words in the log, so those messages must stay as they are.
 """
 
-from __future__ import annotations
-
 import contextlib
 import json
 import logging

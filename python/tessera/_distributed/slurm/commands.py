@@ -1,8 +1,6 @@
 # SPDX-License-Identifier: Apache-2.0
 """Slurm's commands, and the forms of their input and output."""
 
-from __future__ import annotations
-
 import os
 import re
 import subprocess

@@ -5,8 +5,6 @@ Only this thread runs Slurm's commands. Clients wait for workers without a limit
 thread that fails their work, through the scheduler, when no workers will come.
 """
 
-from __future__ import annotations
-
 import collections
 import contextlib
 import dataclasses

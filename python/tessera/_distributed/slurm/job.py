@@ -6,8 +6,6 @@
 It stops them at once if the cluster's connection file is removed.
 """
 
-from __future__ import annotations
-
 import argparse
 import contextlib
 import math

@@ -1,8 +1,6 @@
 # SPDX-License-Identifier: Apache-2.0
 """The script of a job. It names the cluster's connection file, and contains no key."""
 
-from __future__ import annotations
-
 import getpass
 import math
 import os

@@ -1,8 +1,6 @@
 # SPDX-License-Identifier: Apache-2.0
 """The arguments of SLURMCluster that describe a job, with the defaults of dask-jobqueue."""
 
-from __future__ import annotations
-
 import dataclasses
 import functools
 import itertools

@@ -9,8 +9,6 @@ If all readers of a task only select items of its result, as in a shuffle, they 
 Later tasks then fetch their items, and not the whole result.
 """
 
-from __future__ import annotations
-
 import operator
 from collections import Counter
 from collections.abc import Callable, Container, Sequence

@@ -1,8 +1,6 @@
 # SPDX-License-Identifier: Apache-2.0
 """What a compute asks of every place that runs Python tasks."""
 
-from __future__ import annotations
-
 import abc
 from collections.abc import Sequence
 

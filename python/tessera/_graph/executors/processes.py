@@ -5,8 +5,6 @@ As in Dask, the tasks of a linear chain run in one call, so their intermediate r
 pickled. The value of any task in a chain but the last is the list of the chain's calls.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable, Sequence
 from functools import partial
 from typing import Any

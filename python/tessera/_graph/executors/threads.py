@@ -5,8 +5,6 @@ There is no scheduling thread: a thread that has finished a task takes the next 
 start depth first, and those that let a result be dropped go before all others.
 """
 
-from __future__ import annotations
-
 import contextvars
 import functools
 import threading

@@ -6,18 +6,14 @@ that uses the handle as it is gets the chunks, so it is always correct. Code who
 depend on the chunks calls `in_parts`, and the rechunk then never runs.
 """
 
-from __future__ import annotations
-
 import threading
 from collections.abc import Callable
-from typing import Any, TypeVar
+from typing import Any
 
 from tessera import _core
 from tessera._graph.collections import Masked, tasks_of
 from tessera._runtime.chunk_sizes import axis_for_engine
 from tessera._util import policy
-
-Result = TypeVar("Result")
 
 
 class _Thread(threading.local):
@@ -32,7 +28,7 @@ def follows_dask() -> bool:
     return policy.shows_dask_chunks and not this_thread.builds_parts
 
 
-def build_parts(function: Callable[..., Result], /, *args: Any, **options: Any) -> Result:
+def build_parts[Result](function: Callable[..., Result], /, *args: Any, **options: Any) -> Result:
     """Call `function`, and let the engine choose the chunks of all arrays that it builds."""
     before, this_thread.builds_parts = this_thread.builds_parts, True
     try:

@@ -4,8 +4,6 @@
 A message is a pickle and its out-of-band buffers. Their number and their sizes precede them.
 """
 
-from __future__ import annotations
-
 import contextlib
 import io
 import multiprocessing

@@ -7,8 +7,6 @@ which no other process can reach. Functions of the main program travel by value,
 import that program.
 """
 
-from __future__ import annotations
-
 import contextlib
 import multiprocessing
 import os
@@ -59,7 +57,7 @@ class _Child:
         try:
             send(self._channel, message)
             return receive(self._channel)
-        except (EOFError, OSError):
+        except EOFError, OSError:
             self.wait()
             raise BrokenProcessPool(
                 f"compute: a child process ended with the status {self._process.returncode} while "

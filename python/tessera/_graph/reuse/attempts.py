@@ -7,11 +7,9 @@ engine refuses a chunk that it reads in place of another library. It never does 
 changed, because the results that it keeps come from the old version.
 """
 
-from __future__ import annotations
-
 import contextlib
 from collections.abc import Callable, Iterator, Sequence
-from typing import Any, TypeVar
+from typing import Any
 
 from tessera import _core
 from tessera._graph.cluster import queue_of
@@ -21,8 +19,6 @@ from tessera._graph.reuse.result_log import TASKS
 from tessera._graph.scheduling import Scheduling
 from tessera._runtime.errors import FormatError, UndeclaredError
 from tessera._util.warnings import warn
-
-Result = TypeVar("Result")
 
 
 def may_recover(memo: Memo, error: BaseException) -> bool:
@@ -44,7 +40,7 @@ def _switch_readers(error: FormatError, arrays: Sequence[Any], how: Scheduling) 
         )
 
 
-def run_with_any_reader(
+def run_with_any_reader[Result](
     run: Callable[[], Result],
     arrays: Sequence[Any],
     session: _core.Session,
@@ -99,7 +95,7 @@ def _wanting(memo: Memo, values: Any) -> Iterator[None]:
         memo.wanted.pop()
 
 
-def attempted(
+def attempted[Result](
     attempt: Callable[[Scheduling], Result],
     values: Sequence[Any],
     how: Scheduling,

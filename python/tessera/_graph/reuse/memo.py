@@ -5,8 +5,6 @@ A compute may take several *steps*, which find unknown sizes, before it runs for
 also take several *attempts*, if declarations turn out to be false. Each of those reads the memo.
 """
 
-from __future__ import annotations
-
 import weakref
 from collections.abc import Hashable, Sequence
 from typing import Any

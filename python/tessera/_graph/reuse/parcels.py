@@ -7,8 +7,6 @@ the client collects it. If that worker is lost, the compute makes the calls agai
 any lost result. taps.py is the counterpart for an embedded session.
 """
 
-from __future__ import annotations
-
 import contextlib
 import glob
 import os

@@ -5,8 +5,6 @@ Dask pickles a graph before `Client.compute` returns, so a loop may then change 
 functions hold. A compute here is planned later and in stages, so it records those objects first.
 """
 
-from __future__ import annotations
-
 import contextlib
 import gc
 from collections.abc import Callable, Iterable, Iterator, Sequence

@@ -7,8 +7,6 @@ all results of a small compute, and the first chunks of a large one. After that 
 that large arrays still stream. It is also emptied if it would take memory that chunks need.
 """
 
-from __future__ import annotations
-
 import contextlib
 import threading
 import time

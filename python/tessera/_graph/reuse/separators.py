@@ -5,8 +5,6 @@ This is a minimum cut of the expression, in which an array weighs its bytes. Onl
 handle are candidates. Those behind a user's function mostly do, because origins keep them.
 """
 
-from __future__ import annotations
-
 import math
 from collections import defaultdict, deque
 from collections.abc import Container, Hashable, Mapping, Sequence

@@ -6,8 +6,6 @@ those of delayed calls. If the rest reads large results only through much smalle
 makes and keeps those instead.
 """
 
-from __future__ import annotations
-
 from collections import defaultdict
 from collections.abc import Container, Hashable, Sequence
 from typing import Any, NamedTuple

@@ -9,8 +9,6 @@ If the engine reads a Zarr array or NetCDF files, the stamp has only the chunks 
 programs need, so others may write to the rest. The stamp of any other source has all its files.
 """
 
-from __future__ import annotations
-
 import contextlib
 import os
 from collections.abc import Iterable, Iterator, Sequence

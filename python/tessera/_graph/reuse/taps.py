@@ -7,8 +7,6 @@ which need not be held for them. The results stay in the executor, so this works
 session. parcels.py is the counterpart for a cluster.
 """
 
-from __future__ import annotations
-
 import math
 import threading
 from collections import defaultdict

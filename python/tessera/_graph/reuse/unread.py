@@ -7,8 +7,6 @@ are then neither computed again, nor copied for each task. This is done only in 
 workers may run the call themselves.
 """
 
-from __future__ import annotations
-
 from collections import Counter
 from collections.abc import Callable, Container, Hashable, Sequence
 from typing import Any

@@ -6,8 +6,6 @@ only as in `settings["gain"]` or `self.gain`, just that part counts. In all othe
 value does.
 """
 
-from __future__ import annotations
-
 import functools
 import inspect
 import mmap

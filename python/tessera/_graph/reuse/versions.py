@@ -6,8 +6,6 @@ reads the number of that version from the function's handle, and its cuts rememb
 that changes during a compute holds an output, such as a counter or a cache.
 """
 
-from __future__ import annotations
-
 import contextlib
 import itertools
 import sys

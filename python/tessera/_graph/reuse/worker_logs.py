@@ -6,8 +6,6 @@ runner asks for a log on a local socket, which serves only processes of the same
 not told that a compute has succeeded, so it drops a log when that has not been used for a while.
 """
 
-from __future__ import annotations
-
 import contextlib
 import os
 import socket

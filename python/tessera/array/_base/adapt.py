@@ -1,8 +1,6 @@
 # SPDX-License-Identifier: Apache-2.0
 """What the arguments of a public call need: the engine, or the rules for masks or grids."""
 
-from __future__ import annotations
-
 from collections.abc import Iterable
 from functools import partial
 from typing import Any

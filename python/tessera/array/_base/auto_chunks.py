@@ -1,8 +1,6 @@
 # SPDX-License-Identifier: Apache-2.0
 """The automatic chunks of Dask mode. Programs rely on them, so they equal Dask's exactly."""
 
-from __future__ import annotations
-
 import math
 from collections import Counter
 from collections.abc import Mapping, Sequence

@@ -6,8 +6,6 @@ record of the function of its name. The records below are ordered by kind, and e
 with the traits that its members share.
 """
 
-from __future__ import annotations
-
 import math
 from collections.abc import Callable
 from typing import Any

@@ -6,8 +6,6 @@ quantities with units do. SciPy's sparse matrices count too, although they follo
 *meta* is an empty chunk that shows the type and the dtype of all chunks of an array.
 """
 
-from __future__ import annotations
-
 import contextlib
 import functools
 import sys

@@ -2,8 +2,6 @@
 """Shapes and chunks as Dask's users write them, brought to the form that the extension takes: for
 each axis a step (-1: the whole axis, 0: the library's choice), or the sizes as int64 in bytes."""
 
-from __future__ import annotations
-
 import contextlib
 import math
 import operator

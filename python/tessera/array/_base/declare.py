@@ -6,24 +6,22 @@ library also has a declaration: a `def` whose body is its docstring. tests/pytho
 compares the declarations with the functions.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable, Mapping
-from typing import Any, TypeVar
-
-Function = TypeVar("Function", bound=Callable[..., Any])
+from typing import Any
 
 # For each declared name, the function or the protocol that type checkers see.
 DECLARATIONS: dict[str, Any] = {}
 
 
-def declares(table: Mapping[str, Any]) -> Callable[[Function], Function]:
+def declares[Function: Callable[..., Any]](
+    table: Mapping[str, Any],
+) -> Callable[[Function], Function]:
     """Return a decorator that replaces a declaration by the function of that name in `table`."""
 
     def decorate(declaration: Function) -> Function:
         function: Function = table[declaration.__name__]
         function.__doc__ = declaration.__doc__
-        function.__annotations__ = declaration.__annotations__
+        function.__annotate__ = declaration.__annotate__
         DECLARATIONS[declaration.__name__] = declaration
         return function
 

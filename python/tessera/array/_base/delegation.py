@@ -4,8 +4,6 @@
 Those build task graphs from our arrays, and Tessera runs the graphs like any others.
 """
 
-from __future__ import annotations
-
 import contextvars
 from collections.abc import Callable
 from typing import Any

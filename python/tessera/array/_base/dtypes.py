@@ -69,7 +69,7 @@ def _encode_exactly(values: Any, target: np.dtype[Any]) -> Any:
     if values.dtype.kind == "O" and target.kind in "mM":  # such as those of the module datetime
         try:
             values = values.astype(target.char)
-        except (TypeError, ValueError):  # those of cftime, for example
+        except TypeError, ValueError:  # those of cftime, for example
             return None
     elif values.dtype.kind in "OT":
         values = np.array(values.tolist())

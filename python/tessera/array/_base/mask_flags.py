@@ -6,8 +6,6 @@ it returns, and nothing declares that, so the hardness is computed along with th
 may also pass as an array of bool.
 """
 
-from __future__ import annotations
-
 from typing import Any
 
 import numpy as np

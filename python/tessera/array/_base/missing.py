@@ -1,8 +1,6 @@
 # SPDX-License-Identifier: Apache-2.0
 """What is not there, and the nearest thing that is. Nothing goes through NumPy unasked."""
 
-from __future__ import annotations
-
 import functools
 import sys
 from collections.abc import Iterable

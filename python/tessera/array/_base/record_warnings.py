@@ -1,8 +1,6 @@
 # SPDX-License-Identifier: Apache-2.0
 """Warns the readers of a Zarr store, but not its writers, of a write that has not finished."""
 
-from __future__ import annotations
-
 import contextlib
 import contextvars
 import os

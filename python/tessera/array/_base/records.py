@@ -5,8 +5,6 @@ The record of an unfinished call of xarray lies in the group. That of a finished
 in the folder of a variable, because zarr-python warns of unknown members of a group.
 """
 
-from __future__ import annotations
-
 import contextlib
 import errno
 import fcntl
@@ -139,7 +137,7 @@ class Objects:
         try:
             record: Record = json.loads(content)
             version = record["version"]
-        except (ValueError, LookupError, TypeError):
+        except ValueError, LookupError, TypeError:
             raise ValueError(f"to_zarr: {self.root}/{key} is damaged") from None
         if version != VERSION:
             raise ValueError(f"to_zarr: {self.root}/{key} is from another release of Tessera")

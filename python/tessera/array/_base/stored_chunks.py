@@ -5,8 +5,6 @@ It takes a chunk whose absence the host has cached for one that holds the fill v
 directories of the chunks ends that.
 """
 
-from __future__ import annotations
-
 import errno
 import functools
 import itertools

@@ -1,8 +1,6 @@
 # SPDX-License-Identifier: Apache-2.0
 """The chunks and shards of stored arrays, whose grid may be rectilinear."""
 
-from __future__ import annotations
-
 from bisect import bisect_left
 from collections.abc import Sequence
 from itertools import accumulate

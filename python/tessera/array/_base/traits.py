@@ -6,8 +6,6 @@ records, and never their names. The defaults are the cautious choices, so an ope
 nothing is recorded does not get a masked array.
 """
 
-from __future__ import annotations
-
 import enum
 from collections.abc import Callable
 from typing import Any, NamedTuple

@@ -1,8 +1,6 @@
 # SPDX-License-Identifier: Apache-2.0
 """Arithmetic on the sizes of the chunks along an axis."""
 
-from __future__ import annotations
-
 import functools
 import itertools
 from collections.abc import Callable, Iterable, Sequence

@@ -1,8 +1,6 @@
 # SPDX-License-Identifier: Apache-2.0
 """Runs an operation on the parts of its operands, and gives the result the chunks of a rule."""
 
-from __future__ import annotations
-
 import functools
 import inspect
 from collections.abc import Callable, Sequence

@@ -1,8 +1,6 @@
 # SPDX-License-Identifier: Apache-2.0
 """The rule of `reshape`, which merges or splits runs of neighbouring axes."""
 
-from __future__ import annotations
-
 import functools
 import itertools
 import math

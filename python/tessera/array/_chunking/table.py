@@ -5,8 +5,6 @@ An operation without a rule works on the chunks themselves. That is right for al
 to a function or a store, or whose results have unknown sizes.
 """
 
-from __future__ import annotations
-
 import functools
 from collections.abc import Callable
 from typing import Any

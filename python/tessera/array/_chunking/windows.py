@@ -1,8 +1,6 @@
 # SPDX-License-Identifier: Apache-2.0
 """The rules of sliding windows and core dimensions, which divide other axes to make room."""
 
-from __future__ import annotations
-
 import math
 from collections.abc import Sequence
 from typing import Any

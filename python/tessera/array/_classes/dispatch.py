@@ -8,8 +8,6 @@ an unknown size, the call may be recorded. In Dask mode, the result gets its chu
 array/_chunking. Other operations call `dispatch` through `internal.py`.
 """
 
-from __future__ import annotations
-
 import contextlib
 import functools
 import re
@@ -28,7 +26,6 @@ from tessera._util.nested import leaves, mapped
 from tessera.array._base import shortcuts
 from tessera.array._base.adapt import CORRECTABLE, MASKS, UNSIZED, need_of
 from tessera.array._base.catalog import traits_of
-from tessera.array._base.declare import Function
 from tessera.array._base.delegation import REFUSALS, after_refusal, left_to_dask
 from tessera.array._base.mask_flags import CLEAR, clearness
 from tessera.array._base.traits import Kind, Loss, Masks, Replay
@@ -74,7 +71,7 @@ def _apply_unsized(
         return recorded.recorded(plain_name, RULES.get(name, function), replay, args, options)
     try:
         return recorded._with_sizes_computed(call)
-    except (UndeclaredError, TypeError):
+    except UndeclaredError, TypeError:
         if not _counting_finds_other_chunks(leaves((args, options), _core.Array)):
             raise
     return dispatch(name, function, args, options)
@@ -247,13 +244,13 @@ def _for_method(docstring: str, first: str) -> str:
     return _NO_PARAMETERS.sub("", docstring[: found.end(1)] + docstring[found.end() :], 1)
 
 
-def method(function: Function, name: str | None = None) -> Function:
+def method[Function: Callable[..., Any]](function: Function, name: str | None = None) -> Function:
     """Return a function that takes an array first as a method of Array, with its own docstring."""
     code = function.__code__
     made = FunctionType(
         code, function.__globals__, name, function.__defaults__, function.__closure__
     )
-    made.__kwdefaults__, made.__annotations__ = function.__kwdefaults__, function.__annotations__
+    made.__kwdefaults__, made.__annotate__ = function.__kwdefaults__, function.__annotate__
     made.__name__ = name or function.__name__
     made.__module__, made.__qualname__ = "tessera.array", f"Array.{made.__name__}"
     made.__doc__ = _for_method(function.__doc__ or "", code.co_varnames[0])

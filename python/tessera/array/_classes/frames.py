@@ -1,8 +1,6 @@
 # SPDX-License-Identifier: Apache-2.0
 """Element-wise functions of data frames, which in Dask keep their index and align by it."""
 
-from __future__ import annotations
-
 import sys
 from collections.abc import Sequence
 from typing import Any

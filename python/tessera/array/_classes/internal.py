@@ -6,8 +6,6 @@ to them: they keep masks in both modes, and a refusal is not passed on to Dask. 
 package therefore calls these, and not the public functions.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable
 from functools import partial
 from typing import Any

@@ -4,8 +4,6 @@
 Tessera's operations keep the masks. In Dask mode, the public entry therefore removes them.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable
 from typing import Any
 

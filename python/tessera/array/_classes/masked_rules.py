@@ -5,8 +5,6 @@ A rule calls the operation for the elements, and builds the mask of the result b
 implementation of an operation without a rule gets only plain arrays.
 """
 
-from __future__ import annotations
-
 import functools
 import numbers
 import operator

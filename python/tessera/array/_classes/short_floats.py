@@ -4,8 +4,6 @@
 Tessera's operations use float64. In Dask mode, the public entry therefore casts the operands first.
 """
 
-from __future__ import annotations
-
 from typing import Any
 
 import numpy as np
@@ -37,7 +35,7 @@ def with_short_floats(ufunc: np.ufunc, args: Any) -> Any:
     operands = args[: ufunc.nin]
     try:
         dtypes = ufunc.resolve_dtypes((*map(_operand_type, operands), *[None] * ufunc.nout))
-    except (AttributeError, TypeError):  # the operation itself converts or refuses such operands
+    except AttributeError, TypeError:  # the operation itself converts or refuses such operands
         return args
     pairs = zip(operands, dtypes, strict=False)
     cast = (x if type(x) in (bool, *WEAK) or x.dtype == one else x.astype(one) for x, one in pairs)

@@ -5,8 +5,6 @@ A pickle holds the expression, the functions on chunks, and the elements of arra
 persisted arrays. Nothing else is computed or read for it.
 """
 
-from __future__ import annotations
-
 import contextvars
 import weakref
 import zlib

@@ -6,8 +6,6 @@ A rule builds its result from operations on the stored integers. An operation th
 whose rule returns NotImplemented, raises TypeError.
 """
 
-from __future__ import annotations
-
 import operator
 from collections.abc import Callable
 from functools import partial

@@ -1,8 +1,6 @@
 # SPDX-License-Identifier: Apache-2.0
 """Routines that only move elements, and so serve every encoded dtype."""
 
-from __future__ import annotations
-
 from collections.abc import Callable
 from functools import partial
 from typing import Any

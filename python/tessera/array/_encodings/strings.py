@@ -1,8 +1,6 @@
 # SPDX-License-Identifier: Apache-2.0
 """Strings of a fixed width, and records. A string is its code units, padded with zeros."""
 
-from __future__ import annotations
-
 from collections.abc import Callable
 from functools import partial, reduce
 from typing import Any

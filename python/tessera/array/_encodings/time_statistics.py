@@ -6,8 +6,6 @@ nanoseconds span only 292 years. The result always fits, so these functions let 
 wrap around, or hold them as uint64.
 """
 
-from __future__ import annotations
-
 from typing import Any
 
 from tessera.array._encodings.time_units import NAT

@@ -1,8 +1,6 @@
 # SPDX-License-Identifier: Apache-2.0
 """Casts of datetime64 and timedelta64, as integer arithmetic that the planner fuses."""
 
-from __future__ import annotations
-
 from fractions import Fraction
 from typing import Any
 

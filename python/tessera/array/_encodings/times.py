@@ -6,8 +6,6 @@ sorts it last. So what needs that order works on *keys*: the counts less one, wh
 to the largest int64.
 """
 
-from __future__ import annotations
-
 import math
 import operator
 from collections.abc import Callable

@@ -6,8 +6,6 @@ the engine's memory only if no other task reads that, and the engine takes over 
 result only if nothing else refers to it. All other chunks are copied once.
 """
 
-from __future__ import annotations
-
 import sys
 import weakref
 from typing import Any

@@ -7,8 +7,6 @@ therefore gives the result a mask that hides nothing. The function keeps its pla
 no mask passes through the engine, and a chunk with a masked element leads to a second correction.
 """
 
-from __future__ import annotations
-
 import enum
 from typing import Any, NamedTuple
 

@@ -7,8 +7,6 @@ Masked arrays in which nothing is masked leave the declaration as it is (clear_m
 After any other misfit, the function is measured: all its results are made and kept first.
 """
 
-from __future__ import annotations
-
 import itertools
 from collections import defaultdict
 from collections.abc import Collection, Iterable, Sequence

@@ -5,8 +5,6 @@ None, bools, ints, floats and strings stand for themselves. All else is a list t
 its kind. To read a description calls no function that it names.
 """
 
-from __future__ import annotations
-
 import json
 from collections.abc import Callable
 from functools import partial
@@ -70,7 +68,7 @@ def describe(value: Any) -> bytes | None:
     """The description of `value`; None if it has a part such as a lambda or an open file."""
     try:
         return json.dumps(_form(value), separators=(",", ":")).encode()
-    except (Indescribable, RecursionError):
+    except Indescribable, RecursionError:
         return None
 
 

@@ -5,8 +5,6 @@ A kernel takes a Task and returns a chunk for each result. It may change and kee
 (boxes.py). Only a ufunc works on memory that the library still uses.
 """
 
-from __future__ import annotations
-
 import atexit
 import contextvars
 import functools

@@ -5,8 +5,6 @@ The outcome of an element-wise operation or of indexing depends only on the *for
 name, the layouts of its arrays, and its other arguments.
 """
 
-from __future__ import annotations
-
 from collections.abc import Hashable, Sequence
 from typing import Any, NamedTuple
 
@@ -60,7 +58,7 @@ def form_of(name: str, args: Sequence[Any], arrays: Sequence[Any]) -> Hashable:
     exact = 1 if name in ("__getitem__", "__setitem__", "power") else None
     try:
         given = tuple(_form_of_argument(arg, arrays, i != exact) for i, arg in enumerate(args))
-    except (TypeError, StopIteration):
+    except TypeError, StopIteration:
         return None
     layouts = tuple(map(layout_of, arrays))
     if any(len(axis.chunks or ()) > CHUNKS_MAX for layout in layouts for axis in layout.axes):

@@ -5,8 +5,6 @@ Such an expression is one function without inputs. Before it is computed, stagin
 that are needed, and replaces the function by one of the arrays that are made here.
 """
 
-from __future__ import annotations
-
 import copy
 import functools
 import itertools

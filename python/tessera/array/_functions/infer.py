@@ -1,8 +1,6 @@
 # SPDX-License-Identifier: Apache-2.0
 """Finds out the dtype and the type of the chunks that a function makes."""
 
-from __future__ import annotations
-
 import contextlib
 import inspect
 from collections.abc import Callable, Sequence
@@ -64,7 +62,7 @@ def keywords_of(function: Any, *names: str) -> list[str]:
     """Those of the names that the function has as parameters."""
     try:
         return [name for name in names if name in inspect.signature(function).parameters]
-    except (TypeError, ValueError):
+    except TypeError, ValueError:
         return []
 
 

@@ -1,8 +1,6 @@
 # SPDX-License-Identifier: Apache-2.0
 """What is known about an array without a compute, and placeholders that stand for such arrays."""
 
-from __future__ import annotations
-
 import math
 from collections.abc import Sequence
 from typing import Any, NamedTuple

@@ -7,8 +7,6 @@ does all that may hide a state, such as a random generator, for which Dask's tok
 contain addresses, so each entry is dropped with the kernel that holds those objects.
 """
 
-from __future__ import annotations
-
 import types
 import weakref
 from collections.abc import Callable, Hashable, Sequence

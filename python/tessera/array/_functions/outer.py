@@ -5,8 +5,6 @@ The function computes in a session of its own (python/core/py_nested.c). There, 
 the persisted chunks stands in for the array, so nothing is computed again.
 """
 
-from __future__ import annotations
-
 import bisect
 import itertools
 import threading

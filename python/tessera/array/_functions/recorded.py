@@ -6,8 +6,6 @@ the sum of a selection. Otherwise the call returns placeholders, and the first c
 one of them replays it with the real arrays.
 """
 
-from __future__ import annotations
-
 import contextlib
 import threading
 from collections.abc import Callable, Iterator, Sequence

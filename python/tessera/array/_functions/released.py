@@ -1,8 +1,6 @@
 # SPDX-License-Identifier: Apache-2.0
 """The kernels with which release 0.2.0 found unknown sizes. Its journals name them."""
 
-from __future__ import annotations
-
 import math
 from collections.abc import Sequence
 from typing import Any

@@ -7,8 +7,6 @@ makes it again, unless its sources are known to be unchanged. Any other call kee
 does a call whose size was asked for, and one in a loop; their computes warn of a change.
 """
 
-from __future__ import annotations
-
 import weakref
 from collections.abc import Sequence
 from typing import Any, NamedTuple

@@ -8,8 +8,6 @@ that are needed later. What depends on a Python function is made anew in each co
 `renewals.py` decides that for the other calls.
 """
 
-from __future__ import annotations
-
 import operator
 from collections.abc import Hashable, Sequence
 from functools import partial

@@ -6,8 +6,6 @@ by the hash of their content and identity. A part is an input of the tasks that 
 fetches it once in a compute, however many calls share it.
 """
 
-from __future__ import annotations
-
 import hashlib
 import io
 import pickle

@@ -6,8 +6,6 @@ long, in place of the unknown ones. What all trials agree on does not depend on 
 stand-ins are then discarded, so no element of a result is ever derived from them.
 """
 
-from __future__ import annotations
-
 import contextlib
 from collections.abc import Callable, Iterator, Sequence
 from functools import partial
@@ -125,7 +123,7 @@ def inferred(
     long = CHUNK_LENGTH * max(len(axis.chunks or (0,)) for axis in axes)
     try:
         found = [trial([long]), trial([3 * long], 2)]
-    except (ValueError, IndexError):
+    except ValueError, IndexError:
         return _of_matching_length(trial, arrays)
     unknown = sum(axis.size is None for axis in axes)
     edge_cases = []

@@ -6,8 +6,6 @@ The engine needs all sizes before it runs. An array whose size it cannot find by
 turns calls on it into further placeholders.
 """
 
-from __future__ import annotations
-
 import contextlib
 import math
 from collections.abc import Callable, Sequence

@@ -6,12 +6,10 @@ It sits inside the wrappers that change the form of chunks, so it sees what the 
 returned, which stays valid if the declaration is corrected.
 """
 
-from __future__ import annotations
-
 import threading
 from collections.abc import Callable, Hashable, Iterable, Sequence
 from functools import partial
-from typing import Any, TypeVar
+from typing import Any
 
 import numpy as np
 
@@ -25,26 +23,24 @@ from tessera.array._base.dtypes import DtypeCheck, cast_exactly
 from tessera.array._functions.apply import Kernel, Task
 from tessera.array._functions.boxes import bytes_of, sole_owner
 
-Function = TypeVar("Function", bound=Callable[..., Any])
-
 _wrappers: set[Any] = {_run_observed}
 _unwatched: set[Any] = set()
 _sliceable: set[Any] = set()
 
 
-def wrapper(function: Function) -> Function:
+def wrapper[Function: Callable[..., Any]](function: Function) -> Function:
     """Declare that the first argument of a kernel is another kernel, which it calls."""
     _wrappers.add(function)
     return function
 
 
-def unwatched(function: Function) -> Function:
+def unwatched[Function: Callable[..., Any]](function: Function) -> Function:
     """Declare that a kernel only passes on results that staging has provided."""
     _unwatched.add(function)
     return function
 
 
-def sliceable(function: Function) -> Function:
+def sliceable[Function: Callable[..., Any]](function: Function) -> Function:
     """Declare that a kernel makes any region, so that the number of a task does not identify it."""
     _sliceable.add(function)
     return function

@@ -6,8 +6,6 @@ plain arrays then needs another implementation: its rule for masks, or Dask's fu
 its steps one by one would not find that, so the call itself is the origin of its results.
 """
 
-from __future__ import annotations
-
 import contextlib
 from collections.abc import Callable, Iterator, Sequence
 from functools import partial

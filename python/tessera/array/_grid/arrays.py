@@ -11,8 +11,6 @@ of an expression may also have an *alternative*, which gives its chunks without 
   sizes are unknown, or if nobody would wait to see that the chunks are not what was declared.
 """
 
-from __future__ import annotations
-
 import copy
 import operator
 import sys

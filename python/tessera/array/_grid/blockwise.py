@@ -1,8 +1,6 @@
 # SPDX-License-Identifier: Apache-2.0
 """Applies a function to the matching chunks of grids, whose axes have labels."""
 
-from __future__ import annotations
-
 import operator
 from collections.abc import Callable, Hashable, Sequence
 from functools import partial

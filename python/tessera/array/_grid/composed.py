@@ -1,8 +1,6 @@
 # SPDX-License-Identifier: Apache-2.0
 """Operations of the C library, composed of simpler ones for masked arrays and grids."""
 
-from __future__ import annotations
-
 import functools
 from collections.abc import Callable, Sequence
 from functools import partial

@@ -5,8 +5,6 @@ Each task of such a Dask array stands for one of our chunks. If the graph comes 
 Tessera runs it in one compute with its inputs. In Dask mode, both classes are the same.
 """
 
-from __future__ import annotations
-
 import importlib
 import importlib.util
 import operator

@@ -1,8 +1,6 @@
 # SPDX-License-Identifier: Apache-2.0
 """Arrays whose chunks are the results of tasks in a graph, as in `Array(graph, name, chunks)`."""
 
-from __future__ import annotations
-
 import itertools
 import math
 from typing import Any

@@ -1,8 +1,6 @@
 # SPDX-License-Identifier: Apache-2.0
 """Runs the functions of `map_blocks`, `blockwise`, `apply_gufunc` and `reduction` on a grid."""
 
-from __future__ import annotations
-
 import contextlib
 import itertools
 import math

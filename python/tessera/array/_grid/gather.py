@@ -6,8 +6,6 @@ and the errors that numbers would have, and tells each new chunk where its eleme
 serves any operation that only moves elements, but it costs eight bytes for each of them.
 """
 
-from __future__ import annotations
-
 import contextlib
 import functools
 import math

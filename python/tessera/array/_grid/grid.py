@@ -10,8 +10,6 @@ refused before they are made. The estimate counts only the largest step, such as
 reduction starts from.
 """
 
-from __future__ import annotations
-
 import functools
 import itertools
 import math

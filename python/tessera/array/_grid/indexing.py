@@ -5,8 +5,6 @@ These operations treat each axis on its own. A *plan* for an axis lists, for eac
 pieces that it consists of: the number of an old chunk, and a key into that chunk.
 """
 
-from __future__ import annotations
-
 import itertools
 import sys
 from collections.abc import Mapping, Sequence

@@ -5,8 +5,6 @@ On a cluster the results stay on the workers. In this process, the first 256 MiB
 the rest goes to a temporary file.
 """
 
-from __future__ import annotations
-
 import contextlib
 import itertools
 import operator
@@ -95,7 +93,7 @@ def _form_of(value: Any, ndim: int, dtype: Any, may_widen: bool) -> _Form:
         return _Form(value.shape, None, meta_of(value, ndim, dtype))
     try:
         chunk = np.asanyarray(converted(value))
-    except (TypeError, ValueError):  # such as a list of arrays with different shapes
+    except TypeError, ValueError:  # such as a list of arrays with different shapes
         return _Form(None)
     is_array = isinstance(value, np.ndarray)
     if chunk.dtype.hasobject or (chunk.dtype.kind in "SU") != (dtype.kind in "SU"):

@@ -1,8 +1,6 @@
 # SPDX-License-Identifier: Apache-2.0
 """Joining, transposing, reshaping and broadcasting of grids, and assignment to their slices."""
 
-from __future__ import annotations
-
 import itertools
 import math
 import operator

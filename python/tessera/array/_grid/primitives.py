@@ -6,8 +6,6 @@ the C library, and each of those calls ends here. A masked array stays in the en
 only moves elements or is composed of others. Otherwise the arrays become grids.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable
 from functools import partial
 from typing import Any

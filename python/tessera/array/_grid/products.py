@@ -1,8 +1,6 @@
 # SPDX-License-Identifier: Apache-2.0
 """Products of grids: a task multiplies matching chunks, and a tree adds the terms."""
 
-from __future__ import annotations
-
 import functools
 import operator
 import string

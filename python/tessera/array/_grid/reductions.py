@@ -5,8 +5,6 @@ A statistic has three steps: `start` makes a partial result from a chunk, `merge
 several, and `finish` makes the final chunk. All of them keep the reduced axes.
 """
 
-from __future__ import annotations
-
 import functools
 import math
 import operator

@@ -1,8 +1,6 @@
 # SPDX-License-Identifier: Apache-2.0
 """The functions that release 0.2.0 called for chunks of objects. Its journals and pickles name them."""
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 from typing import Any
 

@@ -6,8 +6,6 @@ here are for those that must see their arguments before any conversion. If an op
 the function of the installed Dask is used, or else that of NumPy on the computed arguments.
 """
 
-from __future__ import annotations
-
 import inspect
 from collections.abc import Callable
 from typing import Any

@@ -1,8 +1,6 @@
 # SPDX-License-Identifier: Apache-2.0
 """Tree reductions of grids. The form of a tree follows from the chunks alone."""
 
-from __future__ import annotations
-
 import itertools
 from collections.abc import Callable, Mapping, Sequence
 from functools import partial

@@ -1,8 +1,6 @@
 # SPDX-License-Identifier: Apache-2.0
 """Element-wise functions of one chunk of any type, by their names in this package."""
 
-from __future__ import annotations
-
 import operator
 from typing import Any
 

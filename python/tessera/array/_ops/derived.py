@@ -1,8 +1,6 @@
 # SPDX-License-Identifier: Apache-2.0
 """The functions that are derived from descriptors: the rows TSI_EXPORT of the C library."""
 
-from __future__ import annotations
-
 import re
 from typing import Any
 

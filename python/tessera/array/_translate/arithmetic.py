@@ -5,8 +5,6 @@ Integers carry bounds. Those prove that an index is in range or a power is not n
 a check at run time.
 """
 
-from __future__ import annotations
-
 import math
 import operator
 import re

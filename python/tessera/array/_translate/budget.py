@@ -6,8 +6,6 @@ workers or free memory. An attempt may still be declined, so until the function 
 may use only a small share of Python's time. The rest of the work has to be paid for by the saving.
 """
 
-from __future__ import annotations
-
 import contextlib
 import math
 from collections.abc import Iterator

@@ -1,8 +1,6 @@
 # SPDX-License-Identifier: Apache-2.0
 """The checking mode, in which a function runs beside its translation and the two are compared."""
 
-from __future__ import annotations
-
 from functools import partial
 from typing import Any
 

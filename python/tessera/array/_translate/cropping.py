@@ -6,8 +6,6 @@ assigns only to the interior. `map_overlap` trims those edges. Without them, onl
 element-wise operations remain, which mean the same on a chunk as on the whole array.
 """
 
-from __future__ import annotations
-
 import itertools
 from collections.abc import Sequence
 

@@ -1,8 +1,6 @@
 # SPDX-License-Identifier: Apache-2.0
 """The exception that ends an attempt to translate a function, and the line that it blames."""
 
-from __future__ import annotations
-
 import enum
 import sys
 from types import FunctionType

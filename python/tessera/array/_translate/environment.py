@@ -10,8 +10,6 @@ parts, so that a translation also serves equal ones. Their parts must therefore 
 that can be read of them, and a translation that depends on their identity is not kept.
 """
 
-from __future__ import annotations
-
 import functools
 import inspect
 import itertools

@@ -4,8 +4,6 @@
 Times are nanoseconds of a nominal processor. They depend only on the expression.
 """
 
-from __future__ import annotations
-
 import itertools
 import math
 from collections.abc import Iterable, Sequence

@@ -6,8 +6,6 @@ are listed. A call runs on copies. Its result is used only if the copies are unc
 memory with it, so functions that write to an argument or return a view are traced instead.
 """
 
-from __future__ import annotations
-
 import copy
 import functools
 import inspect

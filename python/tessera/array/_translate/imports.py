@@ -6,8 +6,6 @@ bits in every compute. An installed library is therefore really imported, as the
 function would do. A module of the user never is, because no code of the user may run.
 """
 
-from __future__ import annotations
-
 import importlib
 import importlib.util
 import sys

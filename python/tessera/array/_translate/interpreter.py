@@ -6,8 +6,6 @@ elements of a chunk is traced both ways, each time from the start of the functio
 are joined by `where`.
 """
 
-from __future__ import annotations
-
 import functools
 import operator
 import sys
@@ -363,7 +361,7 @@ class Interpreter(Syntax):
         arguments = (self, *args) if rule.takes_interpreter else args
         try:
             result = rule.function(*arguments, **keywords)
-        except (TypeError, ValueError, IndexError, OverflowError):
+        except TypeError, ValueError, IndexError, OverflowError:
             raise Declined(function.mismatch(keywords)) from None
         return self._inline(function.real, args, keywords) if result is NotImplemented else result
 

@@ -10,8 +10,6 @@ Steps do not mention the lengths of merged axes. Chunks of different sizes can t
 them, if their steps are equal.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable, Sequence
 from typing import Any, NamedTuple
 

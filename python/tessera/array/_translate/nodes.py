@@ -5,8 +5,6 @@ Nodes never change, and equal nodes are one object. Nothing is implicit in them:
 views, and conversions are operations.
 """
 
-from __future__ import annotations
-
 import contextvars
 import enum
 import math

@@ -1,8 +1,6 @@
 # SPDX-License-Identifier: Apache-2.0
 """Python's operators, which the interpreter identifies by the functions of the module `operator`."""
 
-from __future__ import annotations
-
 import ast
 import operator
 from collections.abc import Callable

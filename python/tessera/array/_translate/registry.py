@@ -7,19 +7,16 @@ A function of NumPy or SciPy that has no rule is interpreted like the user's own
 rule returns NotImplemented.
 """
 
-from __future__ import annotations
-
 import contextlib
 import functools
 import inspect
 import sys
 from collections.abc import Callable, Iterable
-from typing import Any, NamedTuple, TypeVar
+from typing import Any, NamedTuple
 
 from tessera.array._translate.values import Symbolic, Tracer, Value
 
 Names = str | Iterable[str]  # one name or several
-Function = TypeVar("Function", bound=Callable[..., Any])
 
 
 class Rule(NamedTuple):
@@ -70,7 +67,9 @@ def add(module: str, names: Names, rule: Rule) -> None:
     table.update({name: rule for name in _as_tuple(names) if rule.function or name not in table})
 
 
-def rule(modules: Names, names: Names = "", **options: bool) -> Callable[[Function], Function]:
+def rule[Function: Callable[..., Any]](
+    modules: Names, names: Names = "", **options: bool
+) -> Callable[[Function], Function]:
     """Declare the rule of the functions with these names, by default the rule's own."""
 
     def declare(function: Function) -> Function:
@@ -81,7 +80,9 @@ def rule(modules: Names, names: Names = "", **options: bool) -> Callable[[Functi
     return declare
 
 
-def rule_family(modules: Names, names: Names, **options: bool) -> Callable[[Function], Function]:
+def rule_family[Function: Callable[..., Any]](
+    modules: Names, names: Names, **options: bool
+) -> Callable[[Function], Function]:
     """The same for a rule whose first argument is the name of the function."""
 
     def declare(function: Function) -> Function:

@@ -5,7 +5,6 @@ A file may have been edited since it was loaded, and tools such as pytest rewrit
 therefore used only if it compiles to the instructions that the function really has.
 """
 
-from __future__ import annotations
 import __future__
 
 import ast
@@ -129,7 +128,7 @@ def _find(code: CodeType, _path: str) -> Function | None:
             compiled = _compiled(tree, code)
             if _bytecode(compiled) == _bytecode(code) or _meaning(compiled) == _meaning(code):
                 return ast.increment_lineno(tree, code.co_firstlineno - 1 - prefixed)
-        except (SyntaxError, IndexError):
+        except SyntaxError, IndexError:
             continue
     return None
 
@@ -174,6 +173,6 @@ def is_literal_constant(path: str, name: str, value: Any) -> bool:
         return False
     try:
         literal = ast.literal_eval(found[0][1].strip())
-    except (SyntaxError, ValueError):
+    except SyntaxError, ValueError:
         return False
     return not isinstance(literal, (list, dict, set)) and repr(literal) == repr(value)

@@ -5,8 +5,6 @@ Each kind of node in a syntax tree has a method with its name. A kind without on
 values do in operators, calls and attributes is left to `interpreter.py`.
 """
 
-from __future__ import annotations
-
 import abc
 import ast
 import contextlib

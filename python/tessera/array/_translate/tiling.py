@@ -6,8 +6,6 @@ one. Each axis of a box is merged if possible and otherwise split (lowering.py),
 equal size can be split.
 """
 
-from __future__ import annotations
-
 import functools
 import itertools
 import math

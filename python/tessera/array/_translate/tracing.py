@@ -1,8 +1,6 @@
 # SPDX-License-Identifier: Apache-2.0
 """Traces the call of a user's function for one shape of chunks, as a task would make it."""
 
-from __future__ import annotations
-
 import itertools
 from collections.abc import Sequence
 from functools import partial

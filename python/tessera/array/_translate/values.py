@@ -13,7 +13,7 @@ import enum
 import operator
 from collections.abc import Callable, Iterator, Mapping, Sequence, Set
 from types import EllipsisType, NoneType
-from typing import TYPE_CHECKING, Any, NoReturn, TypeAlias
+from typing import TYPE_CHECKING, Any, NoReturn
 
 import numpy as np
 from numpy.typing import DTypeLike
@@ -45,11 +45,9 @@ class Symbolic:
         __array__ = __getitem__ = __ne__ = __repr__ = _decline
 
 
-Scalar: TypeAlias = "complex | str | bytes | range | EllipsisType | np.generic | None"
-Container: TypeAlias = (
-    "Sequence[Value] | Set[Value] | Mapping[Any, Value] | Iterator[Value] | slice"
-)
-Value: TypeAlias = "Symbolic | Scalar | Container | np.dtype[Any] | type"
+type Scalar = complex | str | bytes | range | EllipsisType | np.generic | None
+type Container = Sequence[Value] | Set[Value] | Mapping[Any, Value] | Iterator[Value] | slice
+type Value = Symbolic | Scalar | Container | np.dtype[Any] | type
 
 
 class Opaque(Symbolic):

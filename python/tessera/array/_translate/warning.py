@@ -1,8 +1,6 @@
 # SPDX-License-Identifier: Apache-2.0
 """The task by which a translated call warns. Workers load it without the rest of the translator."""
 
-from __future__ import annotations
-
 import pkgutil
 import warnings
 from collections.abc import Sequence

@@ -1,8 +1,6 @@
 # SPDX-License-Identifier: Apache-2.0
 """Loggers for tasks, as in `celery.utils.log`."""
 
-from __future__ import annotations
-
 import logging
 
 task_logger = logging.getLogger("celery.task")

@@ -71,7 +71,7 @@ def test_numbers_beyond_int64_are_operands_where_numpy_takes_them(dtype, number)
         try:
             with np.errstate(all="ignore"):
                 want = compute(a, number)
-        except (OverflowError, TypeError):
+        except OverflowError, TypeError:
             with pytest.raises((OverflowError, TypeError)):
                 compute(x, number)
         else:

@@ -107,7 +107,7 @@ def test_a_program_gives_what_numpy_gives(program):
     if wrong is not None:
         try:
             run(da, program)
-        except (ValueError, IndexError, TypeError):
+        except ValueError, IndexError, TypeError:
             return
         raise AssertionError(f"NumPy refuses this with {wrong.__name__}")
     got = run(da, program)

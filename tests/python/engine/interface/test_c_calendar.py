@@ -128,7 +128,7 @@ def test_short_forms_that_cftime_lacks(c):
 def dates_of_xarray(units, calendar):
     try:
         (date,) = xr.coding.times.decode_cf_datetime(np.array([1]), units, calendar)
-    except (ValueError, TypeError, OverflowError):
+    except ValueError, TypeError, OverflowError:
         return None
     return fields([date.astype("M8[us]").item() if isinstance(date, np.datetime64) else date])
 

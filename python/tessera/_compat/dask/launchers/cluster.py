@@ -1,8 +1,6 @@
 # SPDX-License-Identifier: Apache-2.0
 """The base class of Dask's cluster managers, such as SpecCluster."""
 
-from __future__ import annotations
-
 import abc
 import html
 import os

@@ -1,8 +1,6 @@
 # SPDX-License-Identifier: Apache-2.0
 """Makes Dask's commands run in Dask mode, in child processes and on other hosts."""
 
-from __future__ import annotations
-
 import os
 import re
 from collections.abc import Mapping

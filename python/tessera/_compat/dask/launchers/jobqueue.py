@@ -1,8 +1,6 @@
 # SPDX-License-Identifier: Apache-2.0
 """Adapts the base classes of dask-jobqueue, and with them all batch systems."""
 
-from __future__ import annotations
-
 import importlib
 import os
 import shlex

@@ -1,8 +1,6 @@
 # SPDX-License-Identifier: Apache-2.0
 """Adapts SSHCluster and SubprocessCluster. Keys travel inside the SSH connections."""
 
-from __future__ import annotations
-
 import asyncio
 import contextlib
 import json

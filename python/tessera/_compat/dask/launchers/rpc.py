@@ -1,8 +1,6 @@
 # SPDX-License-Identifier: Apache-2.0
 """The calls that SpecCluster, Adaptive and the runners make to a scheduler."""
 
-from __future__ import annotations
-
 import asyncio
 import collections
 import contextlib

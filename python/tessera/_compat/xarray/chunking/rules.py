@@ -1,8 +1,6 @@
 # SPDX-License-Identifier: Apache-2.0
 """The chunks that xarray's operations have on Dask, where Tessera computes them in another way."""
 
-from __future__ import annotations
-
 import math
 from collections.abc import Callable, Mapping, Sequence
 from typing import Any

@@ -5,8 +5,6 @@ Dask's chunks after a shift, a rolling window or a selection are often irregular
 refuses to write them. Where the engine has parts of its own, the write follows those instead.
 """
 
-from __future__ import annotations
-
 import itertools
 from collections.abc import Mapping
 from typing import Any

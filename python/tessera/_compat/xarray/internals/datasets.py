@@ -1,8 +1,6 @@
 # SPDX-License-Identifier: Apache-2.0
 """The private steps by which xarray opens a dataset. Their callers compare the result with xarray's."""
 
-from __future__ import annotations
-
 import functools
 import inspect
 from collections.abc import Mapping

@@ -1,8 +1,6 @@
 # SPDX-License-Identifier: Apache-2.0
 """The arrays of xarray's engines for NetCDF and Zarr: where their elements are stored."""
 
-from __future__ import annotations
-
 import contextlib
 import inspect
 import io

@@ -5,8 +5,6 @@ A layer selects, converts or decodes the elements of the array inside it. Each o
 on NumPy's arrays too, so that it can be compared with the layer without a compute.
 """
 
-from __future__ import annotations
-
 import copy
 import pickle
 from collections.abc import Callable
@@ -142,7 +140,7 @@ def operation_of(layer: Any) -> Operation | None:
         return None
     try:
         constants = pickle.dumps(operation.keywords)
-    except (pickle.PicklingError, AttributeError, TypeError):  # a keyword that no formula takes
+    except pickle.PicklingError, AttributeError, TypeError:  # a keyword that no formula takes
         return None
     key = kind, layer.array.dtype, getattr(function, "func", None), constants
     return operation if probes.passes(key, partial(_agrees, layer, operation)) else None

@@ -1,8 +1,6 @@
 # SPDX-License-Identifier: Apache-2.0
 """Which files xarray's file managers have opened. xarray itself remembers only their paths."""
 
-from __future__ import annotations
-
 import contextlib
 import inspect
 import os
@@ -24,7 +22,7 @@ def _checksum_of_start(path: str) -> int | None:
     try:
         with open(path, "rb", buffering=0) as file:
             return zlib.crc32(file.read(START_BYTES))
-    except (OSError, ValueError):
+    except OSError, ValueError:
         return None
 
 

@@ -5,8 +5,6 @@ Each probe applies an operation to a few numbers in memory, once in a process. T
 Tessera's replacements give the same expected values.
 """
 
-from __future__ import annotations
-
 import threading
 from collections.abc import Callable
 from typing import Any
@@ -85,7 +83,7 @@ def _gives_expected_values(operation: str) -> bool:
         # flox and numbagg take long to start.
         with _options_lock, xarray.set_options(use_flox=False, use_numbagg=False):
             found = probe(sample()).values.ravel()
-    except (ImportError, RuntimeError):  # xarray lacks a library, so there is no other meaning
+    except ImportError, RuntimeError:  # xarray lacks a library, so there is no other meaning
         return True
     return bool(np.allclose(found, expected, 1e-12, 0, equal_nan=True))
 

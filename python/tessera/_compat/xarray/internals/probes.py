@@ -1,8 +1,6 @@
 # SPDX-License-Identifier: Apache-2.0
 """Values on which xarray's code is compared with Tessera's, and the record of the comparisons."""
 
-from __future__ import annotations
-
 import functools
 from collections.abc import Callable, Hashable, Iterable
 from typing import Any

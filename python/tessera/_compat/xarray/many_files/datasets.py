@@ -1,8 +1,6 @@
 # SPDX-License-Identifier: Apache-2.0
 """The datasets that xarray would open for files of one kind."""
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 from typing import Any
 

@@ -1,8 +1,6 @@
 # SPDX-License-Identifier: Apache-2.0
 """The decoding of one variable in files of one kind, each of which has its own parameters."""
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 from functools import partial
 from typing import Any

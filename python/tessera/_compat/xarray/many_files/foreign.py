@@ -5,8 +5,6 @@ Each read opens and closes the file while it holds xarray's lock, since the netC
 thread-safe. Text often has a chunk for each record, so neighbouring records are read together.
 """
 
-from __future__ import annotations
-
 import math
 import mmap
 from collections.abc import Hashable

@@ -5,8 +5,6 @@ Like xarray's engines, this holds only the files that were opened last. They are
 dataset is closed, or when it and all lazy arrays that read it are gone.
 """
 
-from __future__ import annotations
-
 import contextlib
 import os
 import weakref

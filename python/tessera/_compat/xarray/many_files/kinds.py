@@ -1,8 +1,6 @@
 # SPDX-License-Identifier: Apache-2.0
 """Which files xarray decodes in the same way, and how their attributes differ."""
 
-from __future__ import annotations
-
 from collections.abc import Hashable, Mapping
 from typing import Any
 

@@ -7,8 +7,6 @@ itself. An open file costs HDF5 half a megabyte. So a locked file is opened in H
 netCDF4 or h5py opens it.
 """
 
-from __future__ import annotations
-
 import collections
 import contextlib
 import ctypes
@@ -34,7 +32,7 @@ def _descriptors_of(path: Any) -> list[int]:
         return []
     try:
         info = os.stat(path)
-    except (OSError, ValueError):
+    except OSError, ValueError:
         return []
     return [one for one, file in _locked.copy().items() if file == (info.st_dev, info.st_ino)]
 

@@ -5,8 +5,6 @@ xarray's own function runs in every case. Whatever is declined here is left to i
 every error.
 """
 
-from __future__ import annotations
-
 import inspect
 import os
 from collections import defaultdict

@@ -1,8 +1,6 @@
 # SPDX-License-Identifier: Apache-2.0
 """What one call of `open_mfdataset` asks of each file."""
 
-from __future__ import annotations
-
 from typing import Any
 
 import xarray

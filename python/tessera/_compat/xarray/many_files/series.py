@@ -6,8 +6,6 @@ which variables are concatenated. Those are then extended to all files. The othe
 ones that the further files cannot change.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable, Sequence
 from typing import Any
 

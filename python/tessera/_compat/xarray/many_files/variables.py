@@ -1,8 +1,6 @@
 # SPDX-License-Identifier: Apache-2.0
 """One variable in files of one kind, as xarray would open it in any of them."""
 
-from __future__ import annotations
-
 from collections.abc import Hashable, Sequence
 from functools import cached_property
 from typing import Any

@@ -1,8 +1,6 @@
 # SPDX-License-Identifier: Apache-2.0
 """The records of a resumable call whose target is a URL."""
 
-from __future__ import annotations
-
 import contextlib
 from collections.abc import Mapping
 from typing import Any

@@ -7,8 +7,6 @@ its variables are put back as they were before it. xarray then repeats its own s
 results, and without emptying the store. A call that has finished is skipped.
 """
 
-from __future__ import annotations
-
 import contextlib
 import inspect
 import warnings

@@ -1,8 +1,6 @@
 # SPDX-License-Identifier: Apache-2.0
 """Compares the variables in a store with the records of xarray's resumable writes."""
 
-from __future__ import annotations
-
 import itertools
 import json
 import math

@@ -5,8 +5,6 @@ The function is traced twice: on lazy objects, which gives the expressions, and 
 memory. All objects along the way must have the same dimensions and dtypes both times.
 """
 
-from __future__ import annotations
-
 import itertools
 from collections.abc import Hashable, Mapping, Sequence
 from typing import Any

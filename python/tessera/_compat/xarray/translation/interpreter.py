@@ -5,8 +5,6 @@ It follows the user's code like any other, but it really calls xarray, on object
 at once. That gives each block its own result as long as no call works along a chunked dimension.
 """
 
-from __future__ import annotations
-
 import functools
 import inspect
 import math

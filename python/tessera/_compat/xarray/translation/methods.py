@@ -5,8 +5,6 @@ They have no effects, raise no exception that depends on the elements, and give 
 lazy arrays as for NumPy's. What they differ in is how to tell the dimensions that they work along.
 """
 
-from __future__ import annotations
-
 import enum
 import inspect
 import types

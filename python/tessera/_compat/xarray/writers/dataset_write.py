@@ -7,8 +7,6 @@ definition, and each compute of its result is another attempt of the same transa
 docs/internals/decisions/0071-dataset-writes.md gives the reasons.
 """
 
-from __future__ import annotations
-
 import abc
 import contextvars
 from collections.abc import Callable, Mapping, Sequence

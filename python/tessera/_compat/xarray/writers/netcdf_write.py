@@ -6,8 +6,6 @@ refer to the draft throughout, and are closed between the attempts. A file that 
 or whose variables a deferred write has yet to fill, has a record beside it instead.
 """
 
-from __future__ import annotations
-
 import contextlib
 import functools
 import itertools
@@ -62,7 +60,7 @@ def _has_member(file: NativeDataset, path: str) -> bool:
     parts = [part for part in path.split("/") if part]
     try:
         return all(x in Entry(file, "/".join(parts[:i])) for i, x in enumerate(parts))
-    except (OSError, ValueError):
+    except OSError, ValueError:
         return True
 
 
@@ -232,7 +230,7 @@ def _is_small_new_group(dataset: Any, path: str, group: str | None) -> bool:
 def _has_group(path: str, group: str) -> bool:
     try:
         return _has_member(NativeDataset(path, None), group)
-    except (OSError, ValueError):  # it is locked or damaged, which a draft reports
+    except OSError, ValueError:  # it is locked or damaged, which a draft reports
         return True
 
 

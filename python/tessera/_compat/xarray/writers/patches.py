@@ -1,8 +1,6 @@
 # SPDX-License-Identifier: Apache-2.0
 """The wrappers of xarray's writers, and of the managers of its files."""
 
-from __future__ import annotations
-
 import functools
 import importlib
 import inspect
@@ -106,7 +104,7 @@ def _open_group(usual: Function, /, *args: Any, **keywords: Any) -> Any:
         return write.open_group(usual, options)
     try:
         return usual(*args, **keywords)
-    except (FileNotFoundError, KeyError, ValueError):  # a killed write may have left no group
+    except FileNotFoundError, KeyError, ValueError:  # a killed write may have left no group
         if (folder := Folder.of(options)) is not None:
             report_group(folder.objects)
         raise

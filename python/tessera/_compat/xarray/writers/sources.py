@@ -5,8 +5,6 @@ xarray empties the target before it reads the first variable, and offers a backe
 the two. So each write of a dataset begins with this check.
 """
 
-from __future__ import annotations
-
 import os
 import weakref
 from collections.abc import Iterator, Sequence

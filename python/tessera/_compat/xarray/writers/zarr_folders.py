@@ -4,8 +4,6 @@
 zarr-python would remove the files of an overwritten group in any order, and a record with them.
 """
 
-from __future__ import annotations
-
 import contextlib
 import functools
 import os
@@ -89,7 +87,7 @@ class Folder:
         missing = _outermost_missing(store_locations(store, group)[0])
         try:
             objects = _objects_of(store, group, options)
-        except (ImportError, OSError, TypeError, ValueError):  # which xarray is going to report
+        except ImportError, OSError, TypeError, ValueError:  # which xarray is going to report
             return None
         if objects is None or (options["mode"] == "w" and os.path.islink(objects.root)):
             return None  # zarr-python refuses to empty a link

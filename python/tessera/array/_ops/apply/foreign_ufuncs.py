@@ -1,8 +1,6 @@
 # SPDX-License-Identifier: Apache-2.0
 """Ufuncs of other libraries, such as SciPy and Numba, which run as functions on chunks."""
 
-from __future__ import annotations
-
 import sys
 from functools import partial
 from typing import Any

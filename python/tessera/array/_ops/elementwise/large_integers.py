@@ -1,8 +1,6 @@
 # SPDX-License-Identifier: Apache-2.0
 """Integers of Python's that int64, or the dtype of the array, does not hold, as operands."""
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 from typing import Any
 

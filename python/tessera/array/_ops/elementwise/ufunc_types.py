@@ -8,7 +8,7 @@ and the sections Parameters and Returns are added from the templates below.
 from __future__ import annotations
 
 from collections.abc import Callable
-from typing import TYPE_CHECKING, Any, Protocol, TypeVar
+from typing import TYPE_CHECKING, Any, Protocol
 
 from tessera.array._base.declare import DECLARATIONS
 from tessera.array._ops.elementwise import composed  # noqa: F401  (it adds to FUNCTIONS)
@@ -19,11 +19,10 @@ if TYPE_CHECKING:
 
     from tessera.array._classes.array import Array
 
-Result = TypeVar("Result", covariant=True)
 Declaration = Callable[[], None]
 
 
-class Unary(Protocol[Result]):
+class Unary[Result](Protocol):
     """An element-wise function of one operand."""
 
     __name__: str
@@ -37,7 +36,7 @@ class Unary(Protocol[Result]):
     ) -> Result: ...
 
 
-class Binary(Protocol[Result]):
+class Binary[Result](Protocol):
     """An element-wise function of two operands."""
 
     __name__: str
@@ -113,8 +112,6 @@ def _declaring(protocol: Any, out: str = "Array") -> Callable[[Declaration], Any
         DECLARATIONS[declaration.__name__] = protocol
         function.__annotations__ |= returned
         text = declaration.__doc__ or ""
-        if "\n\n    " in text:  # Python 3.13 has removed the indentation already
-            text = text.replace("\n    ", "\n")
         starts = [text.find(f"\n\n{title}\n") for title in ("Notes", "Examples")]
         end = next((start for start in starts if start >= 0), len(text.rstrip()))
         function.__doc__ = text[:end] + sections[function.nin] + text[end:]

@@ -5,8 +5,6 @@ The chunks of an array in a directory pass through a fence (engine/storage/backe
 of the engine do. Other stores have only the marker, which a task looks for before it writes.
 """
 
-from __future__ import annotations
-
 import os
 from typing import Any
 

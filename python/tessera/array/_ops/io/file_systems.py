@@ -4,8 +4,6 @@
 Only the exact classes count, because a subclass or a wrapper may change the bytes.
 """
 
-from __future__ import annotations
-
 import os
 from typing import Any, NamedTuple
 

@@ -1,8 +1,6 @@
 # SPDX-License-Identifier: Apache-2.0
 """Locations of stores: which ones the library opens, and files that are read from Python."""
 
-from __future__ import annotations
-
 import contextlib
 import importlib
 import io

@@ -8,8 +8,6 @@ that objects have open. What cannot be identified raises `UnidentifiedError`. Th
 open by themselves are logged while they run (_runtime/read_logs.py).
 """
 
-from __future__ import annotations
-
 import contextlib
 import importlib.util
 import os

@@ -1,8 +1,6 @@
 # SPDX-License-Identifier: Apache-2.0
 """Reading HDF5 through h5py, for files and features that the library cannot read."""
 
-from __future__ import annotations
-
 import contextlib
 import importlib
 import posixpath
@@ -121,7 +119,7 @@ def _attributes(node: Any) -> dict[str, Any]:
     for key in (key for key in node.attrs if key not in hidden):
         try:
             attrs[key] = _attribute(node.attrs[key])
-        except (TypeError, OSError):
+        except TypeError, OSError:
             unreadable.append(key)
     return {"attrs": attrs, "attr_dtypes": dict.fromkeys(unreadable)}
 

@@ -1,8 +1,6 @@
 # SPDX-License-Identifier: Apache-2.0
 """The headers of many local NetCDF files, and their variables as single sources."""
 
-from __future__ import annotations
-
 import math
 import os
 from array import array

@@ -6,8 +6,6 @@ change it and add a second one, and the client must then read both. A copy of a 
 memory, caches objects or an index, or keeps its changes for a later commit fails one of these steps.
 """
 
-from __future__ import annotations
-
 import contextlib
 import io
 import os

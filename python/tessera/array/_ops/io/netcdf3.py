@@ -1,8 +1,6 @@
 # SPDX-License-Identifier: Apache-2.0
 """NetCDF-3 in any file object. SciPy's reader would load all variables when it opens one."""
 
-from __future__ import annotations
-
 import math
 from typing import Any
 

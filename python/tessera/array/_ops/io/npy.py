@@ -66,7 +66,7 @@ def has_encoded(path: Any) -> bool:
     """Whether a file is an NPY file of times, strings or records."""
     try:
         return is_encoded(np.load(shared_files.fresh(os.fsdecode(path)), mmap_mode="r").dtype)
-    except (OSError, ValueError, EOFError, AttributeError):  # the engine says what is wrong with it
+    except OSError, ValueError, EOFError, AttributeError:  # the engine says what is wrong with it
         return False
 
 

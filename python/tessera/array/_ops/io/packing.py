@@ -4,8 +4,6 @@
 The rules are those of engine/storage/netcdf/packing.c, which applies them to the library's entries.
 """
 
-from __future__ import annotations
-
 from typing import Any
 
 import numpy as np

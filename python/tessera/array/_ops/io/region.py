@@ -1,8 +1,6 @@
 # SPDX-License-Identifier: Apache-2.0
 """Where in a target `store` puts the chunks of an array."""
 
-from __future__ import annotations
-
 import math
 import operator
 from collections.abc import Sequence

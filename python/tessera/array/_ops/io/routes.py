@@ -7,8 +7,6 @@ lock, and some stores lose its other elements if the writer is killed. The clien
 afterwards.
 """
 
-from __future__ import annotations
-
 import contextlib
 import os
 from collections.abc import Callable, Hashable, Mapping

@@ -1,8 +1,6 @@
 # SPDX-License-Identifier: Apache-2.0
 """Translation of `storage_options`, which have the names of s3fs, for the native backend."""
 
-from __future__ import annotations
-
 import contextlib
 import os
 from collections.abc import Mapping

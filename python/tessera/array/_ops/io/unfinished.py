@@ -5,8 +5,6 @@ A record is stored before its write changes anything, and stays if that fails or
 write removes it by writing all of its elements. docs/guide/resume.md specifies the formats.
 """
 
-from __future__ import annotations
-
 import contextlib
 import json
 import os
@@ -171,7 +169,7 @@ class UnfinishedFile:
             return set() if record is None else set(record["variables"])
         except OSError:  # such as a name that is too long
             return set()
-        except (LookupError, TypeError, ValueError):
+        except LookupError, TypeError, ValueError:
             return {WHOLE}
 
     def _replace(self, variables: set[str]) -> None:

@@ -1,8 +1,6 @@
 # SPDX-License-Identifier: Apache-2.0
 """zarr-python 2 behind those functions of zarr-python 3 that `_zarr_python` calls."""
 
-from __future__ import annotations
-
 import contextlib
 import functools
 from collections.abc import Callable, Iterator, Mapping

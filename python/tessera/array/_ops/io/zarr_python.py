@@ -1,8 +1,6 @@
 # SPDX-License-Identifier: Apache-2.0
 """Zarr through zarr-python, for stores, dtypes and codecs that the library does not have."""
 
-from __future__ import annotations
-
 import contextlib
 import os
 from collections.abc import Iterator, Mapping, Sequence
@@ -94,7 +92,7 @@ def _node(where: Any, name: str, consolidated: bool) -> Any:
         return where
     try:
         return open_array(where, name, "r")
-    except (_wrong_node_errors(), FileNotFoundError):  # formats 3 and 2
+    except _wrong_node_errors(), FileNotFoundError:  # formats 3 and 2
         options = {} if consolidated or zarr2.is_installed() else {"use_consolidated": False}
         return _zarr().open_group(_in_any_mode(where), path=name, mode="r", **options)
 
@@ -216,7 +214,7 @@ def _warn_if_consolidated(array: Any) -> None:
     for group in _enclosing_groups(array):
         try:
             _zarr().open_consolidated(_in_any_mode(group), mode="r")
-        except (KeyError, OSError, TypeError, ValueError):
+        except KeyError, OSError, TypeError, ValueError:
             continue
         warn("to_zarr: the consolidated metadata is now out of date; call consolidate_zarr")
         return

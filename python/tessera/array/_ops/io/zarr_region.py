@@ -1,8 +1,6 @@
 # SPDX-License-Identifier: Apache-2.0
 """Arrays of zarr-python as targets of `store`, encoded and written without Python."""
 
-from __future__ import annotations
-
 import operator
 import os
 from importlib import import_module

@@ -1,8 +1,6 @@
 # SPDX-License-Identifier: Apache-2.0
 """Stores for zarr-python. This module imports it."""
 
-from __future__ import annotations
-
 import asyncio
 import os
 from collections.abc import AsyncIterator, Iterator, MutableMapping

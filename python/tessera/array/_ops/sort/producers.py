@@ -6,8 +6,6 @@ returns a result of the same form, made of placeholders. Functions that return s
 `nonzero`, need none.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable
 from typing import Any
 

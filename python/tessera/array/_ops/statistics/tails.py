@@ -4,8 +4,6 @@
 The incomplete gamma and beta functions are a series or a continued fraction, of the smaller tail.
 """
 
-from __future__ import annotations
-
 import itertools
 import math
 from collections.abc import Iterable, Iterator

@@ -1,8 +1,6 @@
 # SPDX-License-Identifier: Apache-2.0
 """Element-wise functions. NumPy itself chooses the dtypes, and the operands are cast to those."""
 
-from __future__ import annotations
-
 import functools
 import operator
 from collections.abc import Callable, Sequence

@@ -1,8 +1,6 @@
 # SPDX-License-Identifier: Apache-2.0
 """Indexing and assignment: by slices, masks and arrays of integers."""
 
-from __future__ import annotations
-
 import functools
 import operator
 from typing import Any

@@ -1,8 +1,6 @@
 # SPDX-License-Identifier: Apache-2.0
 """Matrix products and Fourier transforms."""
 
-from __future__ import annotations
-
 import functools
 import math
 from collections.abc import Sequence

@@ -1,8 +1,6 @@
 # SPDX-License-Identifier: Apache-2.0
 """Reductions, scans and sorts along axes. NumPy tells their dtypes, by a call on one element."""
 
-from __future__ import annotations
-
 import functools
 import math
 from collections.abc import Sequence

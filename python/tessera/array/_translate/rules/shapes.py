@@ -1,8 +1,6 @@
 # SPDX-License-Identifier: Apache-2.0
 """Creating arrays, and moving their elements."""
 
-from __future__ import annotations
-
 import functools
 import math
 import operator

@@ -1,8 +1,6 @@
 # SPDX-License-Identifier: Apache-2.0
 """`xarray.where` on NumPy arrays, such as a function of `apply_ufunc` receives."""
 
-from __future__ import annotations
-
 import sys
 
 import numpy as np

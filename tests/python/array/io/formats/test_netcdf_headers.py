@@ -117,7 +117,7 @@ def description(path):
     try:
         root = da.open_store(path)
         return [fields(root), *(fields(root[name]) for name in root)]
-    except (ValueError, OSError):
+    except ValueError, OSError:
         return None
 
 

@@ -1,8 +1,6 @@
 # SPDX-License-Identifier: Apache-2.0
 """s3fs, whose client of botocore keeps the endpoint, proxy and credentials that it first found."""
 
-from __future__ import annotations
-
 import re
 from collections.abc import Mapping
 from importlib import import_module

@@ -1,8 +1,6 @@
 # SPDX-License-Identifier: Apache-2.0
 """What the translations of all clients need."""
 
-from __future__ import annotations
-
 import math
 import os
 from collections.abc import Collection, Mapping

@@ -1,8 +1,6 @@
 # SPDX-License-Identifier: Apache-2.0
 """gcsfs. The engine requests the same objects through the XML API."""
 
-from __future__ import annotations
-
 import contextlib
 import json
 import os

@@ -5,8 +5,6 @@ They read the environment when they are created, and do not show what they have 
 taken from an address that the store makes: a signed one, or else the one in an error message.
 """
 
-from __future__ import annotations
-
 import os
 import re
 from datetime import timedelta

@@ -1,8 +1,6 @@
 # SPDX-License-Identifier: Apache-2.0
 """fsspec's file system for HTTP, and the sessions of aiohttp, which gcsfs uses too."""
 
-from __future__ import annotations
-
 import math
 import os
 import sys

@@ -6,8 +6,6 @@ identifies the running kernel and the namespace in which PID has a meaning. STAR
 which the process started.
 """
 
-from __future__ import annotations
-
 import contextlib
 import hashlib
 import os
@@ -46,7 +44,7 @@ def _start_of(pid: int) -> int:
     try:
         with open(f"/proc/{pid}/stat", "rb") as file:
             fields = file.read().rpartition(b")")[2].split()
-    except (FileNotFoundError, ProcessLookupError):
+    except FileNotFoundError, ProcessLookupError:
         return 0
     return 0 if fields[0] == b"Z" else int(fields[19])
 

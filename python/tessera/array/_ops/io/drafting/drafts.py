@@ -5,8 +5,6 @@ The library writes a *draft* under a temporary name, which is published when the
 Writes of one file that overlap in a thread form one transaction, and other threads wait for its end.
 """
 
-from __future__ import annotations
-
 import contextlib
 import os
 import shutil

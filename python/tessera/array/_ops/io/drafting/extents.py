@@ -4,8 +4,6 @@
 Bytes that are not found here are only copied needlessly, so any doubt leaves a variable out.
 """
 
-from __future__ import annotations
-
 import contextlib
 import os
 import struct

@@ -5,8 +5,6 @@ The copy of an HDF5 or NetCDF file has holes in place of the variables that are 
 an append therefore depends on what is appended, and not on what the file holds already.
 """
 
-from __future__ import annotations
-
 import contextlib
 import errno
 import fcntl

@@ -1,8 +1,6 @@
 # SPDX-License-Identifier: Apache-2.0
 """Collects the rows of a table of chunks, in the form of `tess_table`."""
 
-from __future__ import annotations
-
 from array import array
 from collections.abc import Mapping
 from typing import Any

@@ -5,8 +5,6 @@ Its registry maps each URL to a store of obstore, which may be anywhere. The eng
 if that store leads to the same URL.
 """
 
-from __future__ import annotations
-
 from typing import Any
 
 import numpy as np

@@ -5,8 +5,6 @@ That holds however the object arrives: by `from_array`, `from_zarr` or `open_sto
 variable of xarray. A source that no reader takes is sliced by Python tasks.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterable
 from typing import Any
 

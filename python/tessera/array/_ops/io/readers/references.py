@@ -1,8 +1,6 @@
 # SPDX-License-Identifier: Apache-2.0
 """Lists the chunks in fsspec's file system of references, from a dict or from Parquet files."""
 
-from __future__ import annotations
-
 import base64
 import itertools
 import math
