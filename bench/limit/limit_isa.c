@@ -4,7 +4,7 @@
 
 #include "bench/limit/limit_isa.h"
 
-#include "engine/kernel/processor.h"
+#include "engine/kernel/levels.h"
 
 const struct limit_kernels *
 limit_kernels(void)

@@ -12,6 +12,7 @@
 
 #include "engine/base/check.h"
 #include "engine/kernel/isa.h"
+#include "engine/kernel/levels.h"
 
 static const char *const names[] = {"baseline", "avx2", "avx512"};
 

@@ -13,6 +13,7 @@
 #include "engine/base/number.h"
 #include "engine/base/team.h"
 #include "engine/kernel/blas_room.h"
+#include "engine/kernel/levels.h"
 
 #define PRODUCTS_MIN 0x1p26
 #define PART_PRODUCTS_MIN 0x1p22

@@ -25,26 +25,7 @@ tsi_processor_level(void)
 #endif
 }
 
-#if !defined(__x86_64__) && !defined(TSI_ONLY_ISA)
-#define TSI_ONLY_ISA baseline
-#endif
-
 #define TSI_ISA_PASTE_TOKENS(name, isa) name##_##isa
 #define TSI_ISA_PASTE(name, isa) TSI_ISA_PASTE_TOKENS(name, isa)
-
-// TSI_AT_LEVEL() selects name_baseline, name_avx2 or name_avx512. A build for one instruction set
-// has only one of them, whatever the level.
-#if defined(TSI_ONLY_ISA)
-#define TSI_AT_LEVEL(name, level) ((void)(level), TSI_ISA_PASTE(name, TSI_ONLY_ISA))
-#define TSI_LEVEL_MIN TSI_ISA_PASTE(TSI_LEVEL, TSI_ONLY_ISA)
-#define TSI_LEVEL_MAX TSI_LEVEL_MIN
-#else
-#define TSI_AT_LEVEL(name, level)                                                                  \
-    ((level) == TSI_LEVEL_avx512 ? name##_avx512                                                   \
-     : (level) == TSI_LEVEL_avx2 ? name##_avx2                                                     \
-                                 : name##_baseline)
-#define TSI_LEVEL_MIN TSI_LEVEL_baseline
-#define TSI_LEVEL_MAX TSI_LEVEL_avx512
-#endif
 
 #endif

@@ -10,6 +10,7 @@
 
 #include "engine/base/acc.h"
 #include "engine/kernel/kernel.h"
+#include "engine/kernel/levels.h"
 #include "tests/support/kernel_case.h"
 
 #define COUNT 4400

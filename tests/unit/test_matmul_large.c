@@ -7,6 +7,7 @@
 #include <math.h>
 #include <string.h>
 
+#include "engine/kernel/levels.h"
 #include "engine/kernel/matmul_large.h"
 #include "tests/support/kernel_case.h"
 

@@ -7,6 +7,7 @@
 #include <string.h>
 
 #include "engine/kernel/kernel.h"
+#include "engine/kernel/levels.h"
 #include "engine/ops/statistics/ranking_kernel.h"
 #include "tests/support/random.h"
 

@@ -6,6 +6,7 @@
 #include "engine/ops/sort/ordinal_kernel.h"
 
 #include "engine/kernel/chosen.h"
+#include "engine/kernel/levels.h"
 #include "engine/ops/sort/keys_kernel.h"
 
 #define NAN_KEY_32 UINT32_C(0xFFC00000)
