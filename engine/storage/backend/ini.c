@@ -2,6 +2,9 @@
 //
 // Comments are whole lines that begin with '#' or ';'. A line that is indented further than the
 // setting before it belongs to that setting, as in "s3 =" followed by "  endpoint_url = ...".
+//
+// inih cannot read these files. It cuts long values and the names of long sections, and does not
+// report an empty section (tests/unit/test_ini.c).
 
 #include "engine/storage/backend/ini.h"
 
