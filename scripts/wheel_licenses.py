@@ -101,12 +101,16 @@ def add_debian(root: pathlib.Path, target: pathlib.Path, home: pathlib.Path) -> 
 
 
 def declare_bundled(metadata: pathlib.Path) -> None:
-    """Add the bundled libraries to the licence expression, which covers only Tessera's source."""
+    """Add the bundled libraries to the licence expression, which covers only Tessera's source.
+
+    The bundled libcurl also needs the certificates of certifi.
+    """
     own = "\nLicense-Expression: Apache-2.0"
     text = metadata.read_text("utf-8")
     if f"{own}\n" not in text:
         sys.exit(f"wheel_licenses.py: {metadata.name} lacks the line {own.strip()!r}")
-    metadata.write_text(text.replace(own, f"{own} AND LicenseRef-bundled", 1), "utf-8")
+    declared = f"{own} AND LicenseRef-bundled\nRequires-Dist: certifi"
+    metadata.write_text(text.replace(own, declared, 1), "utf-8")
 
 
 def main() -> None:

@@ -20,7 +20,6 @@ is_copied(const char *variable)
                                          "CLOUDSDK_",
                                          "SSL_CERT_",
                                          "HOME=",
-                                         "CONDA_PREFIX=",
                                          "CURL_CA_BUNDLE=",
                                          "REQUESTS_CA_BUNDLE=",
                                          "STORAGE_EMULATOR_HOST="};

@@ -1,26 +1,14 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// libcurl itself heeds none of the variables by which other programs are told whom to trust, and a
-// bundled libcurl does not know where this system keeps its certificates.
+// libcurl itself heeds none of the variables by which other programs are told whom to trust. Unless
+// one is set, its own default applies. The libcurl of the self-contained wheel has none that fits
+// the system, so the Python package names the file of certifi in _TESSERA_CERTIFICATES.
 
 #include "engine/storage/backend/trust.h"
 
-#include <stdio.h>
+#include <stdlib.h>
 #include <sys/stat.h>
 #include <unistd.h>
-
-static const char *const system_files[] = {
-    "/etc/ssl/certs/ca-certificates.crt",                // Debian, Ubuntu, Arch, Gentoo, NixOS
-    "/etc/pki/ca-trust/extracted/pem/tls-ca-bundle.pem", // Fedora, Red Hat, Amazon Linux
-    "/etc/pki/tls/certs/ca-bundle.crt",                  // their older releases
-    "/etc/ssl/ca-bundle.pem",                            // SUSE
-    "/var/lib/ca-certificates/ca-bundle.pem",            // SUSE without that link
-    "/etc/ssl/certs/ca-bundle.crt",
-    "/etc/pki/tls/cert.pem",
-    "/etc/ssl/cert.pem", // Alpine
-};
-
-static const char *const system_directories[] = {"/etc/ssl/certs", "/etc/pki/tls/certs"};
 
 static bool
 is_given(const char *text)
@@ -55,59 +43,28 @@ named_bundle(const struct tsi_bucket_server *server)
     return NULL;
 }
 
-static const char *
-system_bundle(CURL *easy, const struct tsi_bucket_server *server, char of_conda[TSI_PATH_MAX])
+// Some TLS libraries take no directory, which is no failure.
+static bool
+set_path(CURL *easy, CURLoption option, const char *path)
 {
-    char *own = NULL;
-    if (tsi_curl.curl_easy_getinfo(easy, CURLINFO_CAINFO, &own) == CURLE_OK && is_readable(own)) {
-        return own;
-    }
-    for (size_t i = 0; i < sizeof system_files / sizeof system_files[0]; i++) {
-        if (is_readable(system_files[i])) {
-            return system_files[i];
-        }
-    }
-    const char *prefix = tsi_environment_get(server->environment, "CONDA_PREFIX");
-    if (!is_given(prefix)) {
-        return NULL;
-    }
-    snprintf(of_conda, TSI_PATH_MAX, "%s/ssl/cacert.pem", prefix);
-    return is_readable(of_conda) ? of_conda : NULL;
-}
-
-static const char *
-system_directory(void)
-{
-    for (size_t i = 0; i < sizeof system_directories / sizeof system_directories[0]; i++) {
-        if (is_directory(system_directories[i])) {
-            return system_directories[i];
-        }
-    }
-    return NULL;
+    return tsi_curl.curl_easy_setopt(easy, option, path) != CURLE_OUT_OF_MEMORY;
 }
 
 bool
 tsi_trust_set(CURL *easy, const struct tsi_bucket_server *server)
 {
-    char of_conda[TSI_PATH_MAX];
-    const char *file = named_bundle(server);
+    const char *named = named_bundle(server);
     const char *directory = tsi_environment_get(server->environment, "SSL_CERT_DIR");
-    // This variable is set for another library, so a stale one is ignored, and one that has only a
-    // private authority does not hide the directory of the system.
+    if (is_directory(named)) {
+        return set_path(easy, CURLOPT_CAINFO, nullptr) && set_path(easy, CURLOPT_CAPATH, named);
+    }
+    // This variable is set for another library, so a stale one is ignored.
     const char *of_requests = tsi_environment_get(server->environment, "REQUESTS_CA_BUNDLE");
-    const bool is_of_requests = file == NULL && is_readable(of_requests);
-    file = is_of_requests ? of_requests : file;
-    if (is_directory(file)) {
-        directory = file;
-        file = is_of_requests ? system_bundle(easy, server, of_conda) : NULL;
-    } else if (file == NULL) {
-        file = system_bundle(easy, server, of_conda);
+    if (named == nullptr && is_readable(of_requests)) {
+        named = is_directory(of_requests) ? nullptr : of_requests;
+        directory = is_directory(of_requests) ? of_requests : directory;
     }
-    if (!is_given(directory)) {
-        directory = file == NULL || is_of_requests ? system_directory() : NULL;
-    }
-    // Some TLS libraries take no directory.
-    return tsi_curl.curl_easy_setopt(easy, CURLOPT_CAINFO, file) != CURLE_OUT_OF_MEMORY &&
-           (directory == NULL ||
-            tsi_curl.curl_easy_setopt(easy, CURLOPT_CAPATH, directory) != CURLE_OUT_OF_MEMORY);
+    const char *file = named != nullptr ? named : getenv("_TESSERA_CERTIFICATES");
+    return (!is_given(file) || set_path(easy, CURLOPT_CAINFO, file)) &&
+           (!is_given(directory) || set_path(easy, CURLOPT_CAPATH, directory));
 }

@@ -16,7 +16,6 @@ import zarr
 from cuts import same
 from daemons import PATIENCE, Daemons
 from object_server import Server
-from tessera._runtime.programs import path_of
 from tessera.distributed import Client
 from test_zarr import A, equal
 
@@ -215,21 +214,15 @@ def test_tls_with_a_directory_of_certificates(server, tmp_path, monkeypatch, var
         same(da.from_zarr(secure.url, "plain"), A)
 
 
-@pytest.mark.parametrize(
-    "place", ["/etc/pki/ca-trust/extracted/pem/tls-ca-bundle.pem", "/etc/conda/ssl/cacert.pem"]
-)
-def test_tls_finds_the_certificates_of_another_system(server, place):
+def test_tls_trusts_the_file_of_the_wheel_unless_another_is_named(server, tmp_path, monkeypatch):
     secure, certificate = secure_server(server.root, "IP:127.0.0.1")
-    script = f"""
-        mount -t tmpfs none /etc && mkdir -p {os.path.dirname(place)} && cp {certificate} {place}
-        CONDA_PREFIX=/etc/conda REQUESTS_CA_BUNDLE=/etc/absent.pem exec "$@"
-    """
-    private = ["unshare", "--map-root-user", "--mount", "sh", "-ec", script, "sh"]
-    if subprocess.run([*private, "true"], check=False).returncode:
-        pytest.skip("this system has no private mount namespaces")
+    monkeypatch.setenv("_TESSERA_CERTIFICATES", certificate)
+    monkeypatch.setenv("REQUESTS_CA_BUNDLE", str(tmp_path / "absent.pem"))
     with secure:
-        words = [*private, path_of("tessera-store"), "list", f"{secure.url}/plain"]
-        assert "chunks" in subprocess.check_output(words, text=True, timeout=PATIENCE)
+        same(da.from_zarr(secure.url, "plain"), A)
+        monkeypatch.setenv("SSL_CERT_FILE", str(tmp_path / "absent.pem"))
+        with pytest.raises(OSError, match=r"absent\.pem"):
+            da.from_zarr(secure.url, "plain")
 
 
 def test_tls_refuses_the_certificate_of_another_host(server, monkeypatch):

@@ -13,7 +13,6 @@ from tessera.array._ops.io.storage_options import CACHE_OPTIONS
 LOCAL_OPTIONS = (*CACHE_OPTIONS, "asynchronous", "loop", "max_concurrency", "batch_size")
 # The variables that choose the trusted certificates, and the home directory.
 SYSTEM_VARIABLES = (
-    "CONDA_PREFIX",
     "CURL_CA_BUNDLE",
     "HOME",
     "REQUESTS_CA_BUNDLE",
