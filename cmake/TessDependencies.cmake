@@ -35,7 +35,7 @@ pkg_check_modules(openssl REQUIRED libssl>=3)
 # The libraries of stores are loaded when one is needed. libbz2 has no file for pkg-config, and
 # HDF5 has one only in some distributions.
 pkg_check_modules(stores REQUIRED libzstd blosc liblz4 libdeflate liblzma liblzf zlib libcurl>=7.85
-                  libzip>=1.7)
+                  libzip>=1.7 expat libssl>=3)
 pkg_search_module(hdf5 QUIET hdf5-serial hdf5)
 find_path(HDF5_INCLUDE_DIR hdf5.h HINTS ${stores_INCLUDE_DIRS} ${hdf5_INCLUDE_DIRS} REQUIRED)
 # pkg-config would also ask for the development files of all of libtiff's codecs.

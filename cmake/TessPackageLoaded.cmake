@@ -8,8 +8,8 @@ if(NOT CPACK_GENERATOR STREQUAL "DEB")
 endif()
 
 set(CPACK_DEBIAN_PACKAGE_DEPENDS libopenblas0) # any of its variants will do
-foreach(name IN ITEMS blosc bz2 curl deflate hdf5_serial lz4 lzf lzma microhttpd ssl tiff utf8proc z
-                      zip zstd)
+foreach(name IN ITEMS blosc bz2 curl deflate expat hdf5_serial lz4 lzf lzma microhttpd ssl tiff
+                      utf8proc z zip zstd)
     file(REAL_PATH ${CPACK_TESSERA_LIBRARY_DIRECTORY}/lib${name}.so library)
     string(REGEX REPLACE "^/usr/" "*/" pattern ${library}) # dpkg may know it below /lib
     execute_process(COMMAND dpkg-query --search ${pattern} OUTPUT_VARIABLE owner

@@ -26,7 +26,7 @@ if(NOT CMAKE_CROSSCOMPILING)
 endif()
 
 # Where conda-forge and Debian have different names, both are listed.
-foreach(names IN ITEMS libblosc.so.1 libbz2.so.1.0 libcurl.so.4 libdeflate.so.0
+foreach(names IN ITEMS libblosc.so.1 libbz2.so.1.0 libcurl.so.4 libdeflate.so.0 libexpat.so.1
         "libhdf5.so.310;libhdf5_serial.so.103" liblz4.so.1 liblzf.so.1 liblzma.so.5
         libmicrohttpd.so.12 libssl.so.3 ${tiff} "libutf8proc.so.3;libutf8proc.so.2" libz.so.1
         "libzip.so.5;libzip.so.4" libzstd.so.1)

@@ -258,7 +258,7 @@ recognize_named_file(struct tess_dataset *dataset, char *end, struct tsi_error *
     } else if (next != '\0') {
         memcpy(dataset->inner, end + 1, strlen(end + 1) + 1);
         if (strncmp(dataset->path, "http", strlen("http")) == 0) {
-            tsi_url_unescape(dataset->inner);
+            return status == TESS_OK ? tsi_url_unescape(dataset->inner, error) : status;
         }
     }
     return status;

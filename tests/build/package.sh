@@ -22,7 +22,8 @@ cpack --config "$build/CPackConfig.cmake" -B "$room/made" >"$room/log" || {
 }
 package=$(find "$room/made" -maxdepth 1 -name 'tessera_*.deb')
 depends=$(dpkg-deb --field "$package" Depends)
-for wanted in libc6 libzmq5 libopenblas0 libjansson4 libsleef3 libxxhash0 libhdf5- libzip zlib1g; do
+for wanted in libc6 libzmq5 libopenblas0 libjansson4 libsleef3 libxxhash0 libhdf5- libzip zlib1g \
+    libexpat1; do
     case $depends in
     *$wanted*) ;;
     *)

@@ -116,12 +116,14 @@ class Handler(BaseHTTPRequestHandler):
         after = self.query.get("continuation-token", "").removeprefix("&+ =")
         names = sorted(name for name in names if name > after)
         page = names[: self.server.page_keys]
+        is_encoded = self.query.get("encoding-type") == "url"
         rows = [
             f"<CommonPrefixes><Prefix>{name}</Prefix></CommonPrefixes>"
             if name.endswith("/")
             else f"<Contents><Key>{name}</Key></Contents>"
-            for name in map(escape, page)
+            for name in (urllib.parse.quote_plus(n, "/") if is_encoded else escape(n) for n in page)
         ]
+        rows.append("<EncodingType>url</EncodingType>" if is_encoded else "")
         rows.append(f"<IsTruncated>{str(page != names).lower()}</IsTruncated>")
         if page != names:
             rows.append(

@@ -5,11 +5,13 @@
 
 #include "engine/storage/backend/answer.h"
 
+#include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 #include <strings.h>
 
 #include "engine/base/checksum.h"
+#include "engine/storage/backend/xml.h"
 
 enum {
     WHOLE = 200,
@@ -27,6 +29,7 @@ enum {
 // An object is read so far to find its end, which bounds the time that an endless body takes.
 #define COUNTED_BYTES_MAX ((uint64_t)2 << 30)
 
+#define LETTERS "abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ0123456789"
 #define NOT_DECODED "its Content-Encoding cannot be decoded"
 #define TOO_SHORT "damaged: it has too few bytes"
 
@@ -107,10 +110,10 @@ names_compression(const char *encoding)
 
 // A region becomes a part of a host name, so nothing but a plain word is taken.
 static void
-note_region(struct tsi_answer *answer, const char *text, char end)
+note_region(struct tsi_answer *answer, const char *text)
 {
     const size_t length = text != NULL ? strspn(text, "abcdefghijklmnopqrstuvwxyz0123456789-") : 0;
-    if (length > 0 && length < sizeof answer->region && text[length] == end) {
+    if (length > 0 && length < sizeof answer->region && text[length] == '\0') {
         memcpy(answer->region, text, length);
         answer->region[length] = '\0';
     }
@@ -140,7 +143,7 @@ tsi_answer_begin(struct tsi_answer *answer, const struct tsi_answer_head *head)
     const char *tag = head->tag;
     answer->code = head->code == WHOLE_FROM_PROXY ? WHOLE : head->code;
     answer->is_encoded = names_compression(head->encoding);
-    note_region(answer, head->region, '\0');
+    note_region(answer, head->region);
     // A range beyond the end may be inside of the decoded object.
     if (tsi_answer_asks_range(answer) &&
         (head->code == BEYOND_THE_END || (brings_object(answer) && answer->is_encoded))) {
@@ -211,9 +214,9 @@ static void
 keep_document(struct tsi_answer *answer, struct tsi_span body)
 {
     size_t *count = &answer->document_bytes;
-    for (size_t i = 0; i < body.bytes && *count < sizeof answer->document - 1; i++) {
+    for (size_t i = 0; i < body.bytes && *count < sizeof answer->document; i++) {
         if (body.data[i] > ' ' || (*count > 0 && answer->document[*count - 1] != '>')) {
-            answer->document[(*count)++] = (char)body.data[i];
+            answer->document[(*count)++] = body.data[i];
         }
     }
 }
@@ -246,19 +249,30 @@ tsi_answer_take(struct tsi_answer *answer, struct tsi_span body)
     return answer->refusal == TESS_OK && !answer->is_enough;
 }
 
-const char *
-tsi_answer_element(const struct tsi_answer *answer, const char *name, size_t *length)
+static tess_status
+note_element(void *context, const char *path, const char *text)
 {
-    for (const char *at = answer->document; (at = strchr(at, '<')) != NULL;) {
-        const size_t name_length = strcspn(++at, " \t\r\n/>");
-        const char *end = strchr(at, '>');
-        if (end != NULL && name_length == strlen(name) && memcmp(at, name, name_length) == 0) {
-            *length = strcspn(end + 1, "<");
-            return end + 1;
-        }
+    struct tsi_answer *answer = context;
+    const char *name = strrchr(path, '/') + 1;
+    answer->has_error |= strcmp(name, "Error") == 0;
+    answer->has_result |= answer->result != nullptr && strcmp(name, answer->result) == 0;
+    if (text != nullptr && strcmp(name, "Code") == 0 && answer->cause[0] == '\0') {
+        snprintf(answer->cause, sizeof answer->cause, "%.*s", (int)strspn(text, LETTERS), text);
+    } else if (strcmp(name, "Region") == 0 && answer->region[0] == '\0') {
+        note_region(answer, text);
     }
-    *length = 0;
-    return NULL;
+    return TESS_OK;
+}
+
+// The document may be cut off, or be no XML at all. What precedes the first mistake counts.
+static tess_status
+read_document(struct tsi_answer *answer, struct tsi_error *error)
+{
+    const struct tsi_span document = {answer->document, answer->document_bytes};
+    struct tsi_error reason = {};
+    const tess_status status =
+        document.bytes > 0 ? tsi_xml_parse(document, note_element, answer, &reason) : TESS_OK;
+    return status == TESS_OK || status == TESS_EFORMAT ? TESS_OK : tsi_error_copy(error, &reason);
 }
 
 bool
@@ -272,24 +286,21 @@ tsi_answer_is_whole(const struct tsi_answer *answer)
 static bool
 hides_failure(const struct tsi_answer *answer)
 {
-    size_t length = 0;
-    return tsi_answer_element(answer, "Error", &length) != NULL ||
-           (answer->result != NULL && tsi_answer_element(answer, answer->result, &length) == NULL);
+    return answer->has_error || (answer->result != NULL && !answer->has_result);
 }
 
 static bool
-is_cause(const char *cause, size_t length, const char *name)
+is_cause(const struct tsi_answer *answer, const char *name)
 {
-    return length == strlen(name) && memcmp(cause, name, length) == 0;
+    return strcmp(answer->cause, name) == 0;
 }
 
 static bool
-is_about_credentials(const char *cause, size_t length)
+is_about_credentials(const struct tsi_answer *answer)
 {
-    return is_cause(cause, length, "ExpiredToken") || is_cause(cause, length, "InvalidToken") ||
-           is_cause(cause, length, "InvalidTokenId") ||
-           is_cause(cause, length, "TokenRefreshRequired") ||
-           is_cause(cause, length, "InvalidAccessKeyId");
+    return is_cause(answer, "ExpiredToken") || is_cause(answer, "InvalidToken") ||
+           is_cause(answer, "InvalidTokenId") || is_cause(answer, "TokenRefreshRequired") ||
+           is_cause(answer, "InvalidAccessKeyId");
 }
 
 // Of an answer without an object. S3 names the cause, by which a key that is not there is told from
@@ -299,16 +310,14 @@ judge_code(struct tsi_answer *answer, struct tsi_error *error)
 {
     const int code = answer->code;
     const bool is_success = code / 100 == WHOLE / 100;
-    size_t length = 0;
-    const char *cause = tsi_answer_element(answer, "Code", &length);
-    cause = cause != NULL ? cause : "";
-    length = strspn(cause, "abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ0123456789");
-    const bool is_access_denied = is_cause(cause, length, "AccessDenied");
+    const char *cause = answer->cause;
+    const size_t length = strlen(cause);
+    const bool is_access_denied = is_cause(answer, "AccessDenied");
     const bool is_hidden =
         code == FORBIDDEN && answer->forbidden_is_missing && (length == 0 || is_access_denied);
     if (answer->get != NULL &&
-        (is_hidden || (code == NOT_FOUND && !is_cause(cause, length, "NoSuchBucket")))) {
-        if (answer->astray_status != TESS_OK && !is_cause(cause, length, "NoSuchKey")) {
+        (is_hidden || (code == NOT_FOUND && !is_cause(answer, "NoSuchBucket")))) {
+        if (answer->astray_status != TESS_OK && !is_cause(answer, "NoSuchKey")) {
             return tsi_error_set(error, answer->astray_status,
                                  "the server redirects to another page, which answered %d", code);
         }
@@ -323,7 +332,7 @@ judge_code(struct tsi_answer *answer, struct tsi_error *error)
     }
     const bool is_cut_short = is_success && length == 0 && hides_failure(answer);
     answer->kind = is_cut_short ? TSI_RETRY_TRANSIENT : tsi_retry_classify(code, cause, length);
-    answer->has_bad_credentials = code == UNAUTHORIZED || is_about_credentials(cause, length);
+    answer->has_bad_credentials = code == UNAUTHORIZED || is_about_credentials(answer);
     const bool is_denied = code == FORBIDDEN || is_access_denied || answer->has_bad_credentials;
     return tsi_error_set(error,
                          answer->kind != TSI_RETRY_PERMANENT ? TESS_RUNNING
@@ -346,11 +355,11 @@ tsi_answer_end(struct tsi_answer *answer, const char *trouble, struct tsi_error 
     if (trouble != NULL && !answer->is_enough) {
         return tsi_error_set(error, TESS_RUNNING, "%s", trouble);
     }
+    const tess_status status = read_document(answer, error);
+    if (status != TESS_OK) {
+        return status;
+    }
     if (!brings_object(answer) || hides_failure(answer)) {
-        size_t length = 0;
-        if (answer->region[0] == '\0') {
-            note_region(answer, tsi_answer_element(answer, "Region", &length), '<');
-        }
         return judge_code(answer, error);
     }
     if (answer->is_counting && answer->seen_bytes > 0) {

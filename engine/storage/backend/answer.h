@@ -57,8 +57,12 @@ struct tsi_answer {
     enum tsi_retry_kind kind;      // of a failure that may pass
     char tag[TSI_OBJECTS_TAG_MAX]; // the ETag of a change, or ""
     // The beginning of a body that is no object, without the blanks between its elements.
-    char document[2048];
+    unsigned char document[2048];
     size_t document_bytes;
+    // Whether the document has the elements Error and `result`, and the word in its element Code.
+    bool has_error;
+    bool has_result;
+    char cause[64];
 };
 
 // Whether the request has a Range header, and whether its body is to be decoded before it is given
@@ -73,10 +77,6 @@ void tsi_answer_fail_decoding(struct tsi_answer *answer);
 
 // More of the body; false if no more is wanted.
 bool tsi_answer_take(struct tsi_answer *answer, struct tsi_span body);
-
-// The text at the start of the first element `name` in the document, and its length; NULL if there
-// is no such element.
-const char *tsi_answer_element(const struct tsi_answer *answer, const char *name, size_t *length);
 
 // Whether all of an object has been kept, as the server has it.
 bool tsi_answer_is_whole(const struct tsi_answer *answer);

@@ -19,6 +19,8 @@
     ROW(curl_easy_setopt)                                                                          \
     ROW(curl_easy_getinfo)                                                                         \
     ROW(curl_easy_header)                                                                          \
+    ROW(curl_easy_escape)                                                                          \
+    ROW(curl_easy_unescape)                                                                        \
     ROW(curl_easy_strerror)                                                                        \
     ROW(curl_getdate)                                                                              \
     ROW(curl_free)                                                                                 \

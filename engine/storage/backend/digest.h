@@ -21,7 +21,7 @@ enum tsi_digest_kind {
 // With the final zero.
 #define TSI_DIGEST_TEXT_MAX 45
 
-// False if the library for `kind` is missing. CRC-32C, CRC-64 and MD5 need none.
+// False if the library for `kind` is missing. CRC-32C and CRC-64 need none.
 bool tsi_digest_text(enum tsi_digest_kind kind, struct tsi_span content,
                      char text[TSI_DIGEST_TEXT_MAX]);
 

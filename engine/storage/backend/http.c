@@ -63,9 +63,10 @@ get_page(const struct lister *lister, const char *token, struct tsi_listing *pag
     struct tsi_request request = {.key = get.key,
                                   .answer = {.get = &get, .grows = true, .is_listing = true}};
     if (prefix != NULL && from != NULL) {
-        request.query = tsi_arena_printf(
-            arena, "%s%s%s%slist-type=2&prefix=%s", from[0] != '\0' ? "continuation-token=" : "",
-            from, from[0] != '\0' ? "&" : "", lister->is_deep ? "" : "delimiter=%2F&", prefix);
+        request.query = tsi_arena_printf(arena, "%s%s%s%sencoding-type=url&list-type=2&prefix=%s",
+                                         from[0] != '\0' ? "continuation-token=" : "", from,
+                                         from[0] != '\0' ? "&" : "",
+                                         lister->is_deep ? "" : "delimiter=%2F&", prefix);
     }
     tess_status status = request.query != NULL
                              ? tsi_transfer_run(lister->objects, &request, 1, error)
@@ -175,7 +176,8 @@ accept_url(const char *url, struct tsi_error *error)
 static tess_status
 open_url(struct tsi_objects *objects, struct tsi_error *error)
 {
-    return tsi_url_check(objects->location->path, objects->prefix, error);
+    const tess_status status = tsi_url_check(objects->location->path, objects->prefix, error);
+    return status == TESS_OK ? tsi_curl_load(error) : status;
 }
 
 // The path in a URL of HTTP is escaped; that of a bucket is not.

@@ -1,8 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// This reads the subset of XML that object stores write: elements, text and character references.
-// Document types and CDATA sections are refused, so a page cannot mean something else than what is
-// read here. The page is copied once, and its texts are unescaped in that copy.
+// XML cannot hold every key, so a request asks for keys that are escaped as in a query. A server
+// that obeys may say so only after the keys, which are therefore collected before they are used.
 
 #include "engine/storage/backend/listing.h"
 
@@ -12,97 +11,37 @@
 
 #include "engine/base/checksum.h"
 #include "engine/base/clock.h"
+#include "engine/storage/backend/xml.h"
 
-#define DEPTH_MAX 16
-#define BLANKS " \t\r\n"
+#define ROOT "/ListBucketResult"
+
+// An object or a common prefix.
+struct item {
+    char *key;
+    bool is_object;
+    struct tsi_object_facts facts;
+};
 
 struct parser {
     struct tsi_listing *page;
-    const char *prefix;
-    const char *open[DEPTH_MAX]; // the names of the elements
-    int depth;
-    struct tsi_object_facts facts; // of the object that is being read
+    TSI_VEC(struct item) items;
+    struct item item; // that is being read
+    bool is_escaped;
     bool is_truncated;
-    bool is_complete;
-    bool lacks_memory;
+    struct tsi_error *error;
 };
 
-// Returns the end of what it wrote, or NULL if `code` is no character.
-static char *
-put_utf8(char *out, unsigned long code)
+static tess_status
+no_memory(const struct parser *parser)
 {
-    static const unsigned char leads[] = {0x00, 0xC0, 0xE0, 0xF0};
-    if (code == 0 || code > 0x10FFFF) {
-        return NULL;
-    }
-    const int more = (code >= 0x80) + (code >= 0x800) + (code >= 0x10000);
-    *out++ = (char)(leads[more] | code >> 6 * more);
-    for (int i = more - 1; i >= 0; i--) {
-        *out++ = (char)(0x80 | (code >> 6 * i & 0x3F));
-    }
-    return out;
+    return tsi_error_set(parser->error, TESS_ENOMEM, "no memory for a listing");
 }
 
-// The character of a reference such as "amp" or "#x26", or 0.
-static unsigned long
-character_of(const char *name)
+static tess_status
+no_page(const struct parser *parser)
 {
-    static const char *const names[] = {"amp", "lt", "gt", "quot", "apos"};
-    for (size_t i = 0; i < sizeof names / sizeof names[0]; i++) {
-        if (strcmp(name, names[i]) == 0) {
-            return (unsigned char)"&<>\"'"[i];
-        }
-    }
-    if (name[0] != '#') {
-        return 0;
-    }
-    const bool is_hex = name[1] == 'x';
-    const char *digits = name + (is_hex ? 2 : 1);
-    const size_t count = strspn(digits, is_hex ? "0123456789abcdefABCDEF" : "0123456789");
-    return digits[count] == '\0' ? strtoul(digits, NULL, is_hex ? 16 : 10) : 0;
-}
-
-// No reference is shorter than its character.
-bool
-tsi_listing_unescape(char *text)
-{
-    char *out = text;
-    while (out != NULL && *text != '\0') {
-        if (*text != '&') {
-            *out++ = *text++;
-            continue;
-        }
-        text++;
-        const char *name = strsep(&text, ";");
-        out = text != NULL ? put_utf8(out, character_of(name)) : NULL;
-    }
-    if (out != NULL) {
-        *out = '\0';
-    }
-    return out != NULL;
-}
-
-static bool
-add_name(struct parser *parser, const char *key)
-{
-    const size_t skipped = strlen(parser->prefix);
-    if (strncmp(key, parser->prefix, skipped) != 0) {
-        return false;
-    }
-    const char *name = key + skipped;
-    if (name[0] != '\0' && name[0] != '/' && !tsi_url_has_dots(name)) {
-        parser->lacks_memory = !tsi_vec_push(&parser->page->names.list, name);
-        parser->facts.key = strcmp(parser->open[1], "Contents") == 0 ? name : NULL;
-    }
-    return !parser->lacks_memory;
-}
-
-// Whether the open elements below the root are these; `inner` may be NULL.
-static bool
-is_in(const struct parser *parser, const char *outer, const char *inner)
-{
-    return parser->depth == (inner != NULL ? 3 : 2) && strcmp(parser->open[1], outer) == 0 &&
-           (inner == NULL || strcmp(parser->open[2], inner) == 0);
+    return tsi_error_set(parser->error, TESS_EFORMAT,
+                         "the response is not a page of ListObjectsV2");
 }
 
 // A time such as "2024-05-17T09:30:00.250Z", or 0 if the text is none.
@@ -123,86 +62,94 @@ time_of(const char *text)
     return time_ns;
 }
 
-// The version follows the ETag, which stays the same if an object is written again unchanged.
-static void
-note_fact(struct parser *parser, const char *text)
+static tess_status
+note_element(void *context, const char *path, const char *text)
 {
-    const struct tsi_surveyor surveyor = parser->page->surveyor;
-    struct tsi_object_facts *facts = &parser->facts;
-    if (is_in(parser, "Contents", "Size")) {
-        facts->bytes = strtoull(text, NULL, 10);
-    } else if (is_in(parser, "Contents", "LastModified")) {
-        facts->modified_ns = time_of(text);
-    } else if (is_in(parser, "Contents", "ETag")) {
-        facts->version = tsi_checksum(text, strlen(text));
-    } else if (is_in(parser, "Contents", NULL)) {
-        facts->version = facts->version != 0 ? facts->version : (uint64_t)facts->modified_ns;
-        if (facts->key != NULL && surveyor.visit != NULL) {
-            surveyor.visit(surveyor.context, facts);
-        }
-        *facts = (struct tsi_object_facts){0};
+    struct parser *parser = context;
+    struct item *item = &parser->item;
+    if (strncmp(path, ROOT, strlen(ROOT)) != 0 || strcspn(path + 1, "/") != strlen(ROOT) - 1) {
+        return no_page(parser);
     }
-}
-
-static bool
-close_element(struct parser *parser, const char *name, char *text)
-{
-    bool is_good = parser->depth > 0 && strcmp(parser->open[parser->depth - 1], name) == 0;
-    if (is_in(parser, "Contents", "Key") || is_in(parser, "CommonPrefixes", "Prefix")) {
-        is_good = is_good && tsi_listing_unescape(text) && add_name(parser, text);
-    } else if (is_in(parser, "NextContinuationToken", NULL)) {
-        is_good = is_good && tsi_listing_unescape(text);
-        parser->page->token = text[0] != '\0' ? text : NULL;
-    } else if (is_in(parser, "IsTruncated", NULL)) {
+    if (text == nullptr) {
+        return TESS_OK;
+    }
+    path += strlen(ROOT);
+    bool has_memory = true;
+    if (strcmp(path, "/Contents/Key") == 0 || strcmp(path, "/CommonPrefixes/Prefix") == 0) {
+        item->key = tsi_arena_strdup(parser->page->names.arena, text);
+        has_memory = item->key != nullptr;
+    } else if (strcmp(path, "/Contents/Size") == 0) {
+        item->facts.bytes = strtoull(text, nullptr, 10);
+    } else if (strcmp(path, "/Contents/LastModified") == 0) {
+        item->facts.modified_ns = time_of(text);
+    } else if (strcmp(path, "/Contents/ETag") == 0) {
+        item->facts.version = tsi_checksum(text, strlen(text));
+    } else if (strcmp(path, "/NextContinuationToken") == 0 && text[0] != '\0') {
+        parser->page->token = tsi_arena_strdup(parser->page->names.arena, text);
+        has_memory = parser->page->token != nullptr;
+    } else if (strcmp(path, "/IsTruncated") == 0) {
         parser->is_truncated = strcmp(text, "false") != 0;
-    } else {
-        note_fact(parser, text);
+    } else if (strcmp(path, "/EncodingType") == 0) {
+        parser->is_escaped = strcmp(text, "url") == 0;
     }
-    parser->is_complete = --parser->depth == 0;
-    return is_good;
+    item->is_object = strcmp(path, "/Contents") == 0;
+    // Some servers put all common prefixes into one element.
+    if (has_memory && (item->is_object || strcmp(path, "/CommonPrefixes/Prefix") == 0)) {
+        has_memory = item->key == nullptr || tsi_vec_push(&parser->items, *item);
+        *item = (struct item){};
+    }
+    return has_memory ? TESS_OK : no_memory(parser);
 }
 
-// `tag` is what is between '<' and '>', and `text` what came before it.
-static bool
-take_tag(struct parser *parser, char *tag, char *text)
+static tess_status
+unescape_key(const struct parser *parser, char *key)
 {
-    const bool is_empty = tag[0] != '\0' && tag[strlen(tag) - 1] == '/';
-    tag[strcspn(tag, BLANKS)] = '\0';
-    if (tag[0] == '/') {
-        return close_element(parser, tag + 1, text);
+    for (char *plus = key; (plus = strchr(plus, '+')) != nullptr;) {
+        *plus = ' ';
     }
-    if (tag[0] == '!' || parser->depth == DEPTH_MAX) {
-        return false;
+    return tsi_url_unescape(key, parser->error);
+}
+
+static tess_status
+add_item(const struct parser *parser, const struct item *item, const char *prefix)
+{
+    if (strncmp(item->key, prefix, strlen(prefix)) != 0) {
+        return no_page(parser);
     }
-    if (tag[0] == '?' || is_empty) {
-        return true;
+    const char *name = item->key + strlen(prefix);
+    if (name[0] == '\0' || name[0] == '/' || tsi_url_has_dots(name)) {
+        return TESS_OK;
     }
-    parser->open[parser->depth++] = tag;
-    return parser->depth > 1 || strcmp(tag, "ListBucketResult") == 0;
+    const struct tsi_surveyor surveyor = parser->page->surveyor;
+    if (item->is_object && surveyor.visit != nullptr) {
+        // The version follows the ETag, which stays the same if an object is written again
+        // unchanged.
+        struct tsi_object_facts facts = item->facts;
+        facts.key = name;
+        facts.version = facts.version != 0 ? facts.version : (uint64_t)facts.modified_ns;
+        surveyor.visit(surveyor.context, &facts);
+    }
+    return tsi_vec_push(&parser->page->names.list, name) ? TESS_OK : no_memory(parser);
 }
 
 tess_status
 tsi_listing_parse(struct tsi_listing *page, struct tsi_span body, const char *prefix,
                   struct tsi_error *error)
 {
-    struct parser parser = {.page = page, .prefix = prefix};
-    char *rest = tsi_arena_alloc(page->names.arena, body.bytes + 1);
-    parser.lacks_memory = rest == NULL;
-    if (rest != NULL && body.bytes > 0) {
-        memcpy(rest, body.data, body.bytes);
+    struct parser parser = {.page = page, .error = error};
+    tess_status status = tsi_xml_parse(body, note_element, &parser, error);
+    if (status == TESS_OK && parser.is_truncated && page->token == nullptr) {
+        status = no_page(&parser);
     }
-    bool is_good = rest != NULL;
-    while (is_good && !parser.is_complete) {
-        char *text = strsep(&rest, "<");
-        char *tag = strsep(&rest, ">");
-        is_good = rest != NULL && take_tag(&parser, tag, text);
+    for (size_t i = 0; i < parser.items.count && status == TESS_OK; i++) {
+        const struct item *item = &parser.items.items[i];
+        status = parser.is_escaped ? unescape_key(&parser, item->key) : TESS_OK;
+        status = status == TESS_OK ? add_item(&parser, item, prefix) : status;
     }
-    page->token = is_good && parser.is_truncated ? page->token : NULL;
-    if (parser.lacks_memory) {
-        return tsi_error_set(error, TESS_ENOMEM, "no memory for a listing");
+    tsi_vec_fini(&parser.items);
+    page->token = status == TESS_OK && parser.is_truncated ? page->token : nullptr;
+    if (status != TESS_OK) {
+        tsi_error_prefix(error, "listing");
     }
-    return is_good && (!parser.is_truncated || page->token != NULL)
-               ? TESS_OK
-               : tsi_error_set(error, TESS_EFORMAT,
-                               "listing: the response is not a page of ListObjectsV2");
+    return status;
 }

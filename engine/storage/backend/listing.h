@@ -14,12 +14,10 @@ struct tsi_listing {
     struct tsi_surveyor surveyor; // may be set too, and is then called for each object
 };
 
-// Names that could not be requested, such as those with "..", are left out. Fails with TESS_ENOMEM,
-// and with TESS_EFORMAT unless `body` is a whole page of keys that begin with `prefix`.
+// Names that could not be requested, such as those with "..", are left out. Fails as
+// tsi_xml_parse(), and with TESS_EFORMAT unless `body` is a whole page of keys that begin with
+// `prefix`.
 tess_status tsi_listing_parse(struct tsi_listing *page, struct tsi_span body, const char *prefix,
                               struct tsi_error *error);
-
-// Replaces the character references in a text of XML, in place. False if one is invalid.
-bool tsi_listing_unescape(char *text);
 
 #endif

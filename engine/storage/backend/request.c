@@ -437,10 +437,8 @@ is_at_endpoint(struct tsi_route *route, const char *url)
     const char *end = route->server.is_virtual ? bucket + strcspn(bucket, "/") : bucket - 1;
     char *address = tsi_arena_printf(&route->arena, "%.*s%s", (int)(end - path), path,
                                      url + tsi_url_length(endpoint));
-    if (address != NULL) {
-        tsi_url_unescape(address);
-    }
-    return address != NULL && tsi_url_check(address, "", NULL) == TESS_OK;
+    return address != NULL && tsi_url_unescape(address, NULL) == TESS_OK &&
+           tsi_url_check(address, "", NULL) == TESS_OK;
 }
 
 tess_status

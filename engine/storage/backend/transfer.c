@@ -460,8 +460,10 @@ tsi_transfer_run(const struct tsi_objects *objects, struct tsi_request *requests
     for (int i = 0; i < count; i++) {
         // A server may keep the headers that start a multipart upload as those of the object.
         const bool is_start = requests[i].answer.result != NULL && requests[i].content.bytes == 0;
-        if (requests[i].content.data != NULL && !is_start) {
-            tsi_digest_text(TSI_DIGEST_MD5, requests[i].content, requests[i].md5);
+        if (requests[i].content.data != NULL && !is_start &&
+            !tsi_digest_text(TSI_DIGEST_MD5, requests[i].content, requests[i].md5)) {
+            return tsi_error_unsupported(error, TESS_EINVAL,
+                                         "an upload needs the library libssl.so.3, with MD5");
         }
     }
     const uint64_t given_ns = (uint64_t)location->timeout_ms * TSI_MILLISECOND;

@@ -13,8 +13,8 @@
 
 #include "engine/base/number.h"
 #include "engine/base/text.h"
-#include "engine/storage/backend/listing.h"
 #include "engine/storage/backend/transfer.h"
+#include "engine/storage/backend/xml.h"
 
 #define THRESHOLD_BYTES ((uint64_t)32 << 20)
 #define PART_BYTES ((uint64_t)8 << 20)
@@ -76,6 +76,18 @@ put_whole(const struct upload *upload)
                : tsi_transfer_run(upload->objects, &request, 1, upload->error);
 }
 
+static tess_status
+note_id(void *context, const char *path, const char *text)
+{
+    struct upload *upload = context;
+    if (text == nullptr || text[0] == '\0' || strcmp(strrchr(path, '/'), "/UploadId") != 0) {
+        return TESS_OK;
+    }
+    const char *escaped = tsi_url_escape(&upload->arena, text);
+    upload->id = escaped != NULL ? tsi_arena_printf(&upload->arena, "uploadId=%s", escaped) : NULL;
+    return upload->id != NULL ? TESS_OK : TESS_ENOMEM;
+}
+
 // Leaves the id NULL if the server has no multipart uploads.
 static tess_status
 create(struct upload *upload)
@@ -89,16 +101,14 @@ create(struct upload *upload)
         const int code = request.answer.code;
         return code == METHOD_NOT_ALLOWED || code == NOT_IMPLEMENTED ? TESS_OK : status;
     }
-    size_t length = 0;
-    const char *found = tsi_answer_element(&request.answer, "UploadId", &length);
-    char *text = tsi_arena_printf(&upload->arena, "%.*s", (int)length, found);
-    if (text != NULL && (length == 0 || found[length] != '<' || !tsi_listing_unescape(text))) {
-        return tsi_error_set(upload->error, TESS_EIO, "%s: the server sent an invalid UploadId",
-                             upload->key);
+    const struct tsi_span document = {request.answer.document, request.answer.document_bytes};
+    if (tsi_xml_parse(document, note_id, upload, nullptr) == TESS_ENOMEM) {
+        return no_memory(upload);
     }
-    const char *escaped = text != NULL ? tsi_url_escape(&upload->arena, text) : NULL;
-    upload->id = escaped != NULL ? tsi_arena_printf(&upload->arena, "uploadId=%s", escaped) : NULL;
-    return upload->id != NULL ? TESS_OK : no_memory(upload);
+    return upload->id != NULL
+               ? TESS_OK
+               : tsi_error_set(upload->error, TESS_EIO, "%s: the server sent an invalid UploadId",
+                               upload->key);
 }
 
 // Uploads some parts at once. `*done` counts the parts.

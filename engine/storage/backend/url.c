@@ -1,13 +1,14 @@
 // SPDX-License-Identifier: Apache-2.0
 //
 // Addresses are compared as text, so anything that a server might read as another path is refused.
+// libcurl's parser cannot decide that: it removes ".." from a path, and knows no buckets.
 
 #include "engine/storage/backend/url.h"
 
 #include <stdio.h>
-#include <stdlib.h>
 #include <string.h>
 
+#include "engine/storage/backend/curl.h"
 #include "engine/storage/backend/disk.h"
 #include "engine/storage/lock.h"
 
@@ -162,56 +163,50 @@ tsi_url_check_redirect(const char *from, const char *to, struct tsi_error *error
                : tsi_error_set(error, TESS_EACCESS, NOT_ALLOWED);
 }
 
-// `end` has room for three characters for each of `text`, and a zero.
-static void
-escape(char *end, const char *text, const char *kept)
-{
-    for (; *text != '\0'; text++) {
-        if (strchr(kept, *text) != NULL) {
-            *end++ = *text;
-        } else {
-            end += snprintf(end, 4, "%%%02X", (unsigned char)*text);
-        }
-    }
-}
-
 bool
 tsi_url_is_unescaped(const char *key)
 {
     return key[strspn(key, LETTERS "-._~/")] == '\0';
 }
 
+char *
+tsi_url_escape(struct tsi_arena *arena, const char *text)
+{
+    if (tsi_curl_load(nullptr) != TESS_OK) {
+        return nullptr;
+    }
+    char *escaped = tsi_curl.curl_easy_escape(nullptr, text, 0);
+    char *copy = escaped != nullptr ? tsi_arena_strdup(arena, escaped) : nullptr;
+    tsi_curl.curl_free(escaped);
+    return copy;
+}
+
 const char *
 tsi_url_join(struct tsi_arena *arena, const char *base, const char *key)
 {
-    const size_t length = base != NULL ? tsi_url_length(base) : 0;
-    char *url = base != NULL ? tsi_arena_alloc(arena, length + 3 * strlen(key) + 2) : NULL;
-    if (url == NULL) {
-        return NULL;
+    char *path = base != nullptr ? tsi_url_escape(arena, key) : nullptr;
+    if (path == nullptr) {
+        return nullptr;
     }
-    char *end = mempcpy(url, base, length);
-    *end = '/';
-    escape(end + 1, key, LETTERS "-._~/");
-    return url;
+    for (char *slash = path; (slash = strstr(slash, "%2F")) != nullptr;) {
+        *slash++ = '/';
+        memmove(slash, slash + 2, strlen(slash + 2) + 1);
+    }
+    return tsi_arena_printf(arena, "%.*s/%s", (int)tsi_url_length(base), base, path);
 }
 
-const char *
-tsi_url_escape(struct tsi_arena *arena, const char *text)
+tess_status
+tsi_url_unescape(char *text, struct tsi_error *error)
 {
-    char *escaped = tsi_arena_alloc(arena, 3 * strlen(text) + 1);
-    if (escaped != NULL) {
-        escape(escaped, text, LETTERS "-._~");
+    const tess_status status = tsi_curl_load(error);
+    if (status != TESS_OK) {
+        return status;
     }
-    return escaped;
-}
-
-void
-tsi_url_unescape(char *text)
-{
-    for (const char *from = text; (*text = *from) != '\0'; text++, from++) {
-        if (*from == '%' && strspn(from + 1, "0123456789abcdefABCDEF") >= 2) {
-            *text = (char)strtol((char[]){from[1], from[2], '\0'}, NULL, 16);
-            from += 2;
-        }
+    char *plain = tsi_curl.curl_easy_unescape(nullptr, text, 0, nullptr);
+    if (plain == nullptr) {
+        return tsi_error_set(error, TESS_ENOMEM, "no memory for an address");
     }
+    memcpy(text, plain, strlen(plain) + 1);
+    tsi_curl.curl_free(plain);
+    return TESS_OK;
 }

@@ -43,13 +43,14 @@ tess_status tsi_url_check_redirect(const char *from, const char *to, struct tsi_
 // Whether tsi_url_join() leaves `key` as it is.
 bool tsi_url_is_unescaped(const char *key);
 
-// Undoes the escapes of a part of an address of http or https, in place.
-void tsi_url_unescape(char *text);
+// Undoes the escapes of a part of an address of http or https, in place. Fails with TESS_ENOMEM,
+// and as tsi_curl_load().
+tess_status tsi_url_unescape(char *text, struct tsi_error *error);
 
-// `text` as the value of a query parameter; NULL when memory is out.
-const char *tsi_url_escape(struct tsi_arena *arena, const char *text);
+// `text` as the value of a query parameter; NULL when memory is out or libcurl is missing.
+char *tsi_url_escape(struct tsi_arena *arena, const char *text);
 
-// `base`, a slash and `key` with its characters escaped as S3 signs them; NULL when memory is out.
+// `base`, a slash and `key` with its characters escaped as S3 signs them; NULL likewise.
 const char *tsi_url_join(struct tsi_arena *arena, const char *base, const char *key);
 
 #endif

@@ -101,9 +101,9 @@ climb_to_root(struct tess_storing *storing, struct tsi_error *error)
             break;
         }
         if (strncmp(storing->root, "http", strlen("http")) == 0) {
-            tsi_url_unescape(slash + 1);
+            status = tsi_url_unescape(slash + 1, error);
         }
-        status = tsi_disk_join(name, slash + 1, storing->name, error);
+        status = status == TESS_OK ? tsi_disk_join(name, slash + 1, storing->name, error) : status;
         memcpy(storing->name, name, sizeof name);
     }
     return status;

@@ -211,7 +211,7 @@ def test_an_upload_that_was_damaged_on_its_way_is_repeated(server):
 
 
 def test_checksums_of_uploads_of_any_length(server):
-    """The server compares each with hashlib's. MD5 pads in two ways around 56 bytes."""
+    """The server compares each with hashlib's."""
     for size in (1, 55, 56, 63, 64, 65, 119, 120, 1000):
         da.to_zarr(LARGE[:size] | 1, f"s3://b/{size}", None, {"attempts": 1}, codecs=None)
         assert (server.root / f"b/{size}/c/0").read_bytes() == bytes(LARGE[:size] | 1)
