@@ -62,7 +62,8 @@ function(tess_layer name folder)
     endif()
 endfunction()
 
-# libtessera.so, made of the objects of all layers so far. It exports tess_* and nothing else.
+# libtessera.so, made of the objects of all layers so far. It exports tess_* and nothing else. Its
+# soname has the minor version, because any release may change the binary interface.
 function(tess_shared_library name)
     get_property(objects GLOBAL PROPERTY TESS_OBJECTS)
     get_property(libraries GLOBAL PROPERTY TESS_LIBRARIES)
@@ -71,8 +72,8 @@ function(tess_shared_library name)
     add_library(${name} SHARED ${objects})
     add_library(tessera::${name} ALIAS ${name})
     set_target_properties(${name} PROPERTIES
-        LINKER_LANGUAGE C VERSION ${PROJECT_VERSION} SOVERSION ${PROJECT_VERSION_MAJOR}
-        LINK_DEPENDS ${script})
+        LINKER_LANGUAGE C VERSION ${PROJECT_VERSION}
+        SOVERSION ${PROJECT_VERSION_MAJOR}.${PROJECT_VERSION_MINOR} LINK_DEPENDS ${script})
     target_include_directories(${name} INTERFACE
         $<BUILD_INTERFACE:${PROJECT_SOURCE_DIR}/include>
         $<INSTALL_INTERFACE:${CMAKE_INSTALL_INCLUDEDIR}>)

@@ -4,7 +4,7 @@
 
 cmake_minimum_required(VERSION 3.25)
 project(outside LANGUAGES C)
-find_package(tessera 0.1 REQUIRED)
+find_package(tessera 0.7 REQUIRED)
 add_executable(normal_mean normal_mean.c)
 target_link_libraries(normal_mean PRIVATE tessera::tessera)
 add_executable(normal_mean_static normal_mean.c)

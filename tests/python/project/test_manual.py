@@ -35,13 +35,13 @@ def blocks(page, language):
 @pytest.fixture
 def run(tmp_path):
     """A function that runs a shell command as if this build were installed, and returns its output."""
-    library = pathlib.Path(tessera._core.__file__).with_name("libtessera.so.0").resolve()
+    (library,) = pathlib.Path(tessera._core.__file__).parent.glob("libtessera.so.*")
     (tmp_path / "lib").mkdir()
-    (tmp_path / "lib/libtessera.so.0").symlink_to(library)
+    (tmp_path / "lib/libtessera.so").symlink_to(library)
     (tmp_path / "lib/tessera.pc").write_text(
         f"Name: tessera\nDescription: this build\nVersion: {tessera.__version__}\n"
         f"Cflags: -I{SOURCE}/include -Wall -Wextra -Werror\n"
-        f"Libs: -L{tmp_path}/lib -l:libtessera.so.0 -Wl,-rpath,{library.parent}\n"
+        f"Libs: -L{tmp_path}/lib -ltessera -Wl,-rpath,{library.parent}\n"
     )
     environment = os.environ | {
         "PATH": f"{os.path.dirname(path_of('tessera'))}:{os.environ['PATH']}",

@@ -57,7 +57,7 @@ def cluster(tmp_path_factory):
 
 def result_of_job(cluster, name, shape, dtype):
     """Python has no name for tess_attach()."""
-    library = ctypes.CDLL(str(pathlib.Path(tessera.__file__).with_name("libtessera.so.0")))
+    library = ctypes.CDLL(next(pathlib.Path(tessera.__file__).parent.glob("libtessera.so.*")))
     library.tess_session_open.restype = library.tess_attach.restype = ctypes.c_void_p
     library.tess_session_error.restype = ctypes.c_char_p
     session = ctypes.c_void_p(library.tess_session_open(cluster.file.encode()))
