@@ -7,23 +7,37 @@
 # The base must be Debian 12, whose package names are used below.
 ARG BASE=docker.io/library/debian:12-slim
 
+FROM docker.io/mambaorg/micromamba:2 AS micromamba
+
 FROM $BASE AS runtime
 RUN apt-get update -q \
     && DEBIAN_FRONTEND=noninteractive apt-get install -y -q --no-install-recommends \
-        ca-certificates python3 tzdata libblosc1 libbz2-1.0 libcurl4 libczmq4 libdeflate0 \
+        ca-certificates tzdata libblosc1 libbz2-1.0 libcurl4 libczmq4 libdeflate0 libexpat1 \
         libhdf5-103-1 libjansson4 liblz4-1 liblzf1 liblzma5 libmicrohttpd12 libopenblas0-pthread \
         libsleef3 libssl3 libtiff6 libutf8proc2 libxxhash0 libzip4 libzmq5 libzstd1 zlib1g \
     && apt-get clean && rm -rf /var/lib/apt/lists/* \
     && useradd --uid 1000 --create-home tessera
 
+# The tools come from conda-forge. Each has a prefix of its own, so that the compiler finds only
+# Debian's libraries.
 FROM runtime AS build
+COPY --from=micromamba /bin/micromamba /usr/local/bin/
+RUN machine=$(uname -m) && platform=linux-$(echo $machine | sed s/x86_64/64/) \
+    && create="micromamba create -q -y --override-channels -c conda-forge -p" \
+    && $create /opt/gcc gcc_impl_$platform=16 gxx_impl_$platform=16 \
+    && $create /opt/cmake 'cmake>=4.4' && ln -s /opt/cmake/bin/cmake /usr/local/bin \
+    && $create /opt/tessera python=3.14 pip \
+    && for name in gcc g++; do \
+        printf '#!/bin/sh\nexec %s --sysroot=/ -idirafter /usr/include/%s -B/usr/lib/%s "$@"\n' \
+            /opt/gcc/bin/$machine-conda-linux-gnu-$name $machine-linux-gnu $machine-linux-gnu \
+            >/usr/local/bin/$name && chmod +x /usr/local/bin/$name; \
+    done
+ENV CC=gcc CXX=g++
 COPY scripts/install-deps.sh /source/scripts/
-RUN sh /source/scripts/install-deps.sh python \
-    && apt-get install -y -q --no-install-recommends ccache \
-    && python3 -m venv /opt/tessera
+RUN sh /source/scripts/install-deps.sh build && apt-get install -y -q --no-install-recommends ccache
 COPY . /source
 RUN --mount=type=cache,target=/var/cache/tessera \
-    CCACHE_DIR=/var/cache/tessera PATH=/usr/lib/ccache:$PATH \
+    CCACHE_DIR=/var/cache/tessera CMAKE_C_COMPILER_LAUNCHER=ccache \
     /opt/tessera/bin/pip install --no-cache-dir --config-settings build-dir=/build /source
 ARG PACKAGES=
 RUN [ -z "$PACKAGES" ] || /opt/tessera/bin/pip install --no-cache-dir $PACKAGES
@@ -32,7 +46,7 @@ FROM runtime
 COPY --from=build /opt/tessera /opt/tessera
 # The compiled programs precede pip's wrappers. As process 1, a wrapper would miss a SIGTERM that
 # arrives while Python starts.
-ENV PATH=/opt/tessera/lib/python3.11/site-packages/tessera/bin:/opt/tessera/bin:$PATH \
+ENV PATH=/opt/tessera/lib/python3.14/site-packages/tessera/bin:/opt/tessera/bin:$PATH \
     TESSERA_PYTHON=/opt/tessera/bin/python \
     LANG=C.UTF-8
 USER 1000:1000

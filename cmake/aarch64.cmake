@@ -1,12 +1,13 @@
 # SPDX-License-Identifier: Apache-2.0
 #
-# A toolchain file for AArch64 on another machine: Debian's cross compiler, libraries under
-# TESSERA_ROOT, and tests under scripts/with-aarch64.sh.
+# A toolchain file for AArch64 on another machine: Clang, libraries under TESSERA_ROOT, and tests
+# under QEMU (scripts/aarch64.sh).
 
 set(CMAKE_SYSTEM_NAME Linux)
 set(CMAKE_SYSTEM_PROCESSOR aarch64)
-set(CMAKE_C_COMPILER aarch64-linux-gnu-gcc)
-set(CMAKE_CXX_COMPILER aarch64-linux-gnu-g++)
+set(CMAKE_C_COMPILER clang-22)
+set(CMAKE_C_COMPILER_TARGET aarch64-linux-gnu)
+set(CMAKE_LINKER_TYPE LLD)
 list(APPEND CMAKE_TRY_COMPILE_PLATFORM_VARIABLES TESSERA_ROOT)
 
 set(CMAKE_SYSROOT ${TESSERA_ROOT})

@@ -5,9 +5,10 @@
 # root of the file system. Nothing is installed, and the system's apt state does not change.
 #
 #   build/aarch64/root          the libraries and headers to build with
-#   build/aarch64/python/root   only Python, so that a wheel cannot rely on other libraries
+#   build/aarch64/python/root   only those of C and C++, so that a wheel cannot rely on others
 #
 # Beside each, packages/ has the description and the list of files of every package.
+# build/aarch64/python/conda gets Python from conda-forge.
 
 set -eu
 
@@ -45,13 +46,16 @@ lay_out()
     echo "$*" >"$home/laid-out"
 }
 
-lay_out build/aarch64 libc6-dev libzmq3-dev libczmq-dev libopenblas-pthread-dev libsleef-dev \
+lay_out build/aarch64 libgcc-12-dev libc6-dev libzmq3-dev libczmq-dev libopenblas-pthread-dev libsleef-dev \
     libjansson-dev libzstd-dev libblosc-dev liblz4-dev libdeflate-dev libbz2-dev liblzma-dev \
     zlib1g-dev liblzf-dev libcurl4-openssl-dev libhdf5-dev libzip-dev libxxhash-dev liblapacke-dev \
-    libmicrohttpd-dev libssl-dev libtiff-dev libutf8proc-dev libdlpack-dev libpython3.11-dev
+    libmicrohttpd-dev libssl-dev libtiff-dev libutf8proc-dev libdlpack-dev libexpat1-dev
 # Installing the package would choose this OpenBLAS among the alternatives.
 for file in libopenblas.so.0 libopenblas.a; do
     ln -sfn "openblas-pthread/$file" "$root/usr/lib/aarch64-linux-gnu/$file"
 done
 
-lay_out build/aarch64/python python3.11 libstdc++6
+lay_out build/aarch64/python libstdc++6 zlib1g
+[ -e build/aarch64/python/conda/bin/python ] ||
+    micromamba create --quiet --yes --platform linux-aarch64 --prefix "$PWD/build/aarch64/python/conda" \
+        --override-channels --channel conda-forge python=3.14

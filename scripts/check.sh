@@ -38,7 +38,7 @@
 #   instructions  the scheduler's core and tile programs need no more instructions than before
 #            (scripts/instructions.sh; its --update takes the counts of now as the new ones)
 #   aarch64  with --long or when named: the build and the wheel for AArch64 pass their tests under QEMU,
-#            with the bits of x86-64 (scripts/aarch64.sh, and aarch64-wheel.sh, which needs micromamba)
+#            with the bits of x86-64 (scripts/aarch64.sh, which needs micromamba)
 #
 # What a gate printed is in build/check/GATE.log; the end of it is shown when the gate fails. What a
 # run has built serves the next one. --resume skips the gates that have already passed on exactly the
@@ -238,7 +238,7 @@ gate_instructions()
 
 gate_aarch64()
 {
-    sh scripts/aarch64.sh && sh scripts/aarch64-wheel.sh
+    sh scripts/aarch64.sh
 }
 
 # Identifies the sources, including changes that are not committed, and the depth of the checks.
