@@ -7,18 +7,17 @@ name: tessera
 channels:
   - conda-forge
 dependencies:
-  - c-compiler
-  - cxx-compiler
+  - gcc >=16
+  - gxx >=16
   - binutils
-  - make
-  - cmake >=3.25
+  - cmake >=4.4
   - ninja
   - pkg-config
-  - python >=3.11
+  - python >=3.14
   - pip
-  - pyyaml
   - blosc
   - bzip2
+  - expat
   - hdf5 >=1.10.5 nompi*
   - jansson
   - libcurl >=7.85

@@ -8,7 +8,7 @@
 #
 # `sh scripts/bench-peers.sh workflows` instead installs the pinned libraries of the suite
 # `workflows` into build/workflow-env. With `jobs`, it makes build/job-env. Each environment is made
-# anew, with the Python of scripts/find-python.sh.
+# anew, by scripts/python-env.sh.
 #
 # An installed tessera-bench is told of them by TESSERA_BENCH_PYTHON=$PWD/build/bench-env/bin/python.
 # The Redis that a bench needs it starts itself, on a socket of its own.
@@ -29,9 +29,6 @@ workflows | jobs)
     exit 2
     ;;
 esac
-python=$(sh scripts/find-python.sh)
 rm -rf "$env"
-"$python" -m venv "$env"
-"$env/bin/python" -m pip install --quiet --disable-pip-version-check -r "bench/peer/$requirements"
-cp "bench/peer/$requirements" "$env/installed.txt" # tells bench-headlines.sh that this is complete
+sh scripts/python-env.sh "$env" "bench/peer/$requirements"
 "$env/bin/python" bench/peer/versions.py

@@ -14,9 +14,8 @@ sh scripts/test-programs.sh
     npm install --silent --ignore-scripts --prefix "$servers" azurite@3.37.0
 [ -x "$servers/bin/fake-gcs-server" ] ||
     GOBIN=$servers/bin go install github.com/fsouza/fake-gcs-server@v1.56.1
-python=$(sh scripts/find-python.sh)
 rm -rf "$env"
-"$python" -m venv "$env"
+"python$(cat .python-version)" -m venv "$env"
 # Constraints cannot have extras.
 sed 's/\[.*\]//' tests/python/requirements.txt >"$env/constraints.txt"
 "$env/bin/python" -m pip install --quiet --disable-pip-version-check -c "$env/constraints.txt" \

@@ -3,7 +3,7 @@
 #
 # Builds Tessera and shows it: the means of a 10,000 x 10,000 random array, first computed by the
 # threads of the program itself, then by a scheduler and two workers that this script starts and
-# stops. Both results have the same bits. The script first installs what the build needs.
+# stops. Both results have the same bits. The script first installs the libraries that it needs.
 
 set -eu
 
@@ -13,8 +13,7 @@ if [ $# -gt 0 ]; then
 fi
 
 cd "$(dirname "$0")/.."
-. scripts/dependencies.sh
-need_dependencies build sh scripts/demo.sh
+sh scripts/install-deps.sh build
 cmake --preset native
 cmake --build --preset native -j "$(nproc)" --target \
     tessera-scheduler tessera-worker example_demo

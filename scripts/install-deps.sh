@@ -1,78 +1,100 @@
 #!/bin/sh
 # SPDX-License-Identifier: Apache-2.0
 #
-# Makes sure that the system has what the named groups need. The default group is `build`.
+# Checks that the tools are on PATH, and installs the Debian packages of the named groups:
 #
-#   sh scripts/install-deps.sh [build] [python] [test] [check] [aarch64] [emulator] [package] [docs] [bench]
+#   sh scripts/install-deps.sh [GROUP]...
 #
-# On Debian and the systems that derive from it, the script installs the missing packages, through
-# sudo unless you are root. If nothing is missing, it needs no rights. Where it cannot install them,
-# it asks CMake whether the libraries are there anyway. If they are not, it says what to install and
-# exits with status 3.
+#   build         the library and the programs (the default)
+#   python        the Python package
+#   test          the quick tests of scripts/test.sh
+#   check         all ordinary tests, and the checks of the sources
+#   integrations  the tests that need a browser, MPI, Redis, Valgrind or Doxygen, and the fuzzers
+#   aarch64, emulator, package, docs, bench      the scripts of those subjects
+#
+# The tools are never installed. CC, CXX and PYTHON name others than cc, c++ and python3.
+# Missing packages need root or sudo. An active conda environment that was made from environment.yml
+# takes the place of all packages.
 
 set -eu
 
-# Debian's packages. Generated code needs g++ and Xbyak. The tests of headers and bindings need g++
-# and gfortran.
+fail()
+{
+    printf '%s\n' "$@" >&2
+    exit 1
+}
+
 packages_of()
 {
     case $1 in
-    build)
-        echo gcc libc6-dev 'cmake>=3.25' ninja-build pkgconf libzmq3-dev libczmq-dev \
-            libopenblas-dev liblapacke-dev libsleef-dev libjansson-dev libxxhash-dev libmicrohttpd-dev
-        echo libzstd-dev libblosc-dev liblz4-dev libdeflate-dev libbz2-dev liblzma-dev zlib1g-dev \
-            liblzf-dev 'libcurl4-openssl-dev>=7.85' libhdf5-dev libzip-dev 'libssl-dev>=3' \
-            libutf8proc-dev 'libtiff-dev>=4.5'
-        [ "$(uname -m)" != x86_64 ] || echo g++ libxbyak-dev
-        ;;
-    python)
-        packages_of build
-        echo 'python3-dev>=3.11' python3-venv
+    build | python)
+        echo binutils libc6-dev ninja-build pkgconf libblosc-dev libbz2-dev libcurl4-openssl-dev \
+            libczmq-dev libdeflate-dev libexpat1-dev libhdf5-dev libjansson-dev liblapacke-dev \
+            liblz4-dev liblzf-dev liblzma-dev libmicrohttpd-dev libopenblas-dev libsleef-dev \
+            libssl-dev libtiff-dev libutf8proc-dev libxxhash-dev libzip-dev libzmq3-dev libzstd-dev \
+            zlib1g-dev
+        [ "$(uname -m)" != x86_64 ] || echo libxbyak-dev
         ;;
     test)
-        packages_of python
-        echo ccache g++ gfortran make dpkg-dev file libcriterion-dev python3-numpy python3-cloudpickle
-        echo python3-yaml hdf5-filter-plugin openssl iproute2 graphviz openmpi-bin redis-server tzdata
-        echo libdlpack-dev netcdf-bin cdo git
+        packages_of build
+        echo ccache gfortran hdf5-filter-plugin libcriterion-dev libdlpack-dev netcdf-bin openssl tzdata
         ;;
     check)
         packages_of test
-        echo clang libclang-rt-dev clang-tidy-22 clang-format-22 valgrind chromium doxygen
+        echo cdo clang-22 clang-format-22 clang-tidy-22 dpkg-dev file git graphviz iproute2 make procps
         ;;
-    aarch64)
-        packages_of test
-        echo gcc-aarch64-linux-gnu qemu-user
+    integrations)
+        packages_of check
+        echo chromium doxygen libclang-rt-22-dev openmpi-bin redis-server valgrind
         ;;
-    emulator)
-        echo qemu-user
-        ;;
-    package)
-        packages_of build
-        echo dpkg-dev file
-        ;;
-    docs)
-        packages_of python
-        echo doxygen
-        ;;
-    bench)
-        packages_of python
-        echo cdo openmpi-bin redis-server
-        ;;
-    *)
-        echo "install-deps.sh: no group is called $1; there are build, python, test, check, aarch64, emulator, package, docs, bench" >&2
-        exit 2
-        ;;
+    aarch64) echo clang-22 iproute2 lld-22 llvm-22 pkgconf qemu-user ;;
+    emulator) echo qemu-user ;;
+    package) packages_of build && echo dpkg-dev file ;;
+    docs) packages_of build && echo doxygen ;;
+    bench) packages_of build && echo cdo openmpi-bin redis-server ;;
+    *) fail "install-deps.sh: no group is called $1" ;;
     esac
 }
 
-# The argument is NAME or NAME>=VERSION.
-is_installed()
+# The first argument is a language, and the second a command that may have several words.
+is_current_compiler()
 {
-    found=$(dpkg-query -W -f '${db:Status-Status} ${Version}\n' "${1%>=*}" 2>/dev/null |
-        sed -n '/^installed /{s///p;q}')
-    case $1 in
-    *'>='*) dpkg --compare-versions "$found" ge "${1#*>=}" ;;
-    *) [ -n "$found" ] ;;
+    printf '#if __GNUC__ < 16 && __clang_major__ < 22\n#error\n#endif\n' | $2 -E -x "$1" -
+}
+
+is_current_cmake()
+{
+    printf 'cmake version 4.4\n%s\n' "$(cmake --version | head -n 1)" | sort -C -V
+}
+
+is_current_python()
+{
+    "$1" -c 'import sys; sys.exit(sys.version_info < (3, 14))'
+}
+
+# Prints a line about the tool $1, which the command $2 should be, unless the test after it passes.
+need()
+{
+    tool=$1 command=$2
+    shift 2
+    "$@" >/dev/null 2>&1 && return
+    found=$($command --version 2>/dev/null | head -n 1)
+    echo "    $tool ($command is ${found:-not on PATH})"
+}
+
+missing_tools()
+{
+    need "GCC 16 or Clang 22" "${CC:-cc}" is_current_compiler c "${CC:-cc}"
+    need "G++ 16 or Clang++ 22" "${CXX:-c++}" is_current_compiler c++ "${CXX:-c++}"
+    need "CMake 4.4" cmake is_current_cmake
+    case " $* " in
+    *" test "* | *" check "* | *" integrations "* | *" bench "*)
+        version=$(cat "$(dirname "$0")/../.python-version")
+        need "Python $version, for the libraries of the tests" "python$version" "python$version" -V
+        ;;
+    *" python "* | *" docs "*)
+        need "Python 3.14 or later" "${PYTHON:-python3}" is_current_python "${PYTHON:-python3}"
+        ;;
     esac
 }
 
@@ -85,60 +107,31 @@ as_root()
     fi
 }
 
-# If this fails, `reason` says why. apt installs nothing unless it has every package in a version
-# that is new enough.
-install_with_apt()
-{
-    reason="this system does not use apt"
-    command -v apt-get >/dev/null || return 1
-    missing=$(for package in $wanted; do is_installed "$package" || echo "$package"; done |
-        sort -u | sed 's/>=\(.*\)/ (>= \1)/' | paste -s -d , -)
-    [ -n "$missing" ] || return 0
+conda="    conda env create -f environment.yml && conda activate tessera"
+[ $# -gt 0 ] || set -- build
+wanted=$(for group; do packages_of "$group"; done)
+tools=$(missing_tools "$@")
+[ -z "$tools" ] || fail "Tessera needs these tools:" "$tools" \
+    "One way to get them is conda-forge, which also has the libraries and needs no root:" "$conda" \
+    "For the tests, add: conda env update -f tests/environment.yml"
 
-    reason="you are not root, and sudo is not available"
-    as_root true 2>/dev/null || return 1
-    reason="apt does not offer all of them, or only versions that are too old"
+if [ -e "${CONDA_PREFIX:-/nonexistent}/lib/pkgconfig/sleef.pc" ]; then
+    exit 0
+fi
+if ! command -v apt-get >/dev/null; then
+    echo "This system has no apt, so install the libraries yourself (docs/start/install.md)." >&2
+    echo "CMake will name any that is missing." >&2
+    exit 0
+fi
+
+installed=$(dpkg-query -W -f '${db:Status-Status} ${Package}\n' | sed -n 's/^installed //p')
+missing=$(echo "$wanted" | tr ' ' '\n' | sort -u | grep -vxF "$installed" | tr '\n' ' ')
+[ -n "$missing" ] || exit 0
+echo "Installing $missing"
+# The names are words. An index that cannot be updated need not hold any of them.
+# shellcheck disable=SC2086
+{
     as_root apt-get update -q || true
-    apt-get satisfy -qq --simulate --no-install-recommends "$missing" >/dev/null || return 1
-    echo "installing: $missing"
-    as_root apt-get satisfy -y -q --no-install-recommends "$missing" || exit 1
-}
-
-# Prints CMake's complaint if it cannot configure the project.
-cmake_finds_libraries()
-(
-    room=$(mktemp -d)
-    trap 'rm -rf "$room"' EXIT
-    case $wanted in
-    *python3-dev*) python=ON ;;
-    *) python=OFF ;;
-    esac
-    cmake -S "$(dirname "$0")/.." -B "$room" -G Ninja -DTESSERA_PYTHON=$python -DTESSERA_TESTS=OFF \
-        -DTESSERA_BENCH=OFF -DTESSERA_EXAMPLES=OFF >"$room/log" 2>&1 && return
-    sed -n '/not found\|CMake Error/,$p' "$room/log" | head -n 12 | sed 's/^/    /'
-    return 1
-)
-
-list_wanted()
-{
-    echo "$wanted" | tr '\n' ' ' | fold -s -w 92 | sed 's/^/    /'
-    echo
-}
-
-wanted=$(for group in "${@:-build}"; do packages_of "$group" || exit; done)
-if [ -e "${CONDA_PREFIX:-/nonexistent}/lib/pkgconfig/sleef.pc" ] || install_with_apt; then
-    exit 0
-fi
-
-exec >&2
-echo "Tessera's dependencies cannot be installed, because $reason."
-if complaint=$(cmake_finds_libraries); then
-    echo "The libraries are already present, so the build can continue."
-    exit 0
-fi
-echo "The build would fail:"
-echo "$complaint"
-echo "With micromamba, mamba or conda, the libraries can come from conda-forge. Without one of these,"
-echo "install the following Debian packages or their counterparts (see docs/start/install.md):"
-list_wanted
-exit 3
+    as_root apt-get -o DPkg::Lock::Timeout=300 install -y -q --no-install-recommends $missing
+} || fail "The packages could not be installed. As root, run:" "    apt-get install $missing" \
+    "Or take the libraries from conda-forge, which needs no root:" "$conda"

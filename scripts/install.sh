@@ -14,11 +14,10 @@
 set -eu
 
 kernels=native
-portable=
 env=
 for word; do
     case $word:$env in
-    --portable:*) kernels=all portable=$word ;;
+    --portable:*) kernels=all ;;
     [!-]*:) env=$(realpath -ms "$word") ;;
     *)
         echo "usage: sh scripts/install.sh [--portable] [ENVIRONMENT]" >&2
@@ -30,15 +29,14 @@ done
 cd "$(dirname "$0")/.."
 env=${env:-${VIRTUAL_ENV:-${CONDA_PREFIX:-$PWD/.venv}}}
 python=$env/bin/python
-if [ -x "$python" ] && ! "$python" -c 'import sys; sys.exit(sys.version_info < (3, 11))'; then
-    echo "install.sh: Tessera needs Python 3.11 or later, but $env has $("$python" -V)" >&2
-    exit 1
+# Without these, the build would take the compilers that Python was built with.
+export CC="${CC:-cc}" CXX="${CXX:-c++}"
+if [ -x "$python" ]; then
+    PYTHON=$python sh scripts/install-deps.sh python
+else
+    sh scripts/install-deps.sh python
+    "${PYTHON:-python3}" -m venv "$env"
 fi
-
-. scripts/dependencies.sh
-need_dependencies python sh scripts/install.sh ${portable:+"$portable"} "$env"
-
-[ -x "$python" ] || python3 -m venv "$env"
 "$python" -m pip --version >/dev/null 2>&1 || "$python" -m ensurepip
 
 # Each environment keeps its build, so that the next installation compiles only what has changed.

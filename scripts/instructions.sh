@@ -42,7 +42,7 @@ for word in "$@"; do
 done
 
 if ! command -v valgrind >/dev/null 2>&1; then
-    echo "instructions.sh: valgrind is not installed; scripts/install-deps.sh check installs it" >&2
+    echo "instructions.sh: valgrind is not installed; scripts/install-deps.sh integrations installs it" >&2
     exit 1
 fi
 cmake --preset test >/dev/null

@@ -9,7 +9,6 @@
 #   site     the documentation, with the reference taken from that wheel
 #   deb      the Debian package of the C library and the programs
 #   aarch64  the wheel for AArch64, which is tried under QEMU
-#   conda    the conda package
 #
 # The source distribution is always made, and all parts are built from it, which shows that it is
 # complete. DIRECTORY must be outside the checkout. It receives the files and SHA256SUMS in `dist`,
@@ -30,7 +29,6 @@ part_sdist()
     rm -rf "$work/commit" "$source"
     mkdir "$work/commit" "$source"
     git -C "$checkout" archive "$commit" | tar -x -C "$work/commit"
-    sh "$work/commit/scripts/install-deps.sh" python
     python3 -m venv "$work/tools"
     "$work/tools/bin/pip" install --quiet build twine
     "$work/tools/bin/python" -m build --sdist --outdir "$dist" "$work/commit"
@@ -52,7 +50,7 @@ part_wheel()
 
 part_aarch64()
 {
-    sh "$source/scripts/aarch64-wheel.sh"
+    sh "$source/scripts/aarch64.sh"
     collect_wheel aarch64
 }
 
@@ -75,15 +73,6 @@ part_deb()
     sh tests/build/package.sh build/release cc "$dist"
 }
 
-part_conda()
-{
-    micromamba create --quiet --yes --prefix "$work/rattler" --override-channels \
-        --channel conda-forge rattler-build
-    micromamba run --prefix "$work/rattler" rattler-build build --channel conda-forge \
-        --recipe "$source/scripts/conda/recipe.yaml" --output-dir "$work/conda"
-    cp "$work"/conda/linux-64/*.conda "$dist"
-}
-
 run_part()
 {
     [ ! -e "$work/$1.passed" ] || return 0
@@ -100,7 +89,7 @@ run_part()
 }
 
 case ${1:--} in
--*) fail "usage: sh scripts/release.sh DIRECTORY [wheel] [site] [deb] [aarch64] [conda]" ;;
+-*) fail "usage: sh scripts/release.sh DIRECTORY [wheel] [site] [deb] [aarch64]" ;;
 esac
 checkout=$(realpath "$(dirname "$0")/..")
 out=$(realpath -m "$1")
@@ -108,7 +97,7 @@ work=$out/work
 source=$work/source
 dist=$out/dist
 shift
-[ $# -gt 0 ] || set -- wheel site deb aarch64 conda
+[ $# -gt 0 ] || set -- wheel site deb aarch64
 
 for part; do
     command -v "part_$part" >/dev/null || fail "there is no part called $part"

@@ -19,8 +19,7 @@ case ${1:-} in
 esac
 
 cd "$(dirname "$0")/.."
-. scripts/dependencies.sh
-need_dependencies test sh scripts/test.sh "$@"
+sh scripts/install-deps.sh test
 cores=$(nproc)
 preset=quick
 if [ "${1:-}" = --all ]; then

@@ -438,7 +438,9 @@ run_python(const char *script)
 {
     char command[4096];
     snprintf(command, sizeof command,
-             "cd '%s' && OPENBLAS_NUM_THREADS=1 /usr/bin/python3 -c \"%s\" 2>&1", folder, script);
+             "cd '%s' && OPENBLAS_NUM_THREADS=1 \"$TESSERA_SOURCE/build/python-env/bin/python\" -c "
+             "\"%s\" 2>&1",
+             folder, script);
     return system(command) == 0;
 }
 

@@ -1,102 +1,51 @@
 # SPDX-License-Identifier: Apache-2.0
-"""The conda recipe, and the decisions of the scripts that install and check Tessera.
+"""The decisions of the scripts that install and check Tessera.
 
-The scripts run in a copy, on a PATH that has only basic commands and mocks of the package managers.
+The scripts run in a copy, on a PATH that has only basic commands and mocks of the tools and of apt.
 """
 
 import shutil
 import subprocess
-import tomllib
 
 import folders
 import pytest
-import tessera
-import yaml
 
 SOURCE = folders.SOURCE
-BASIC_COMMANDS = [
-    "awk",
-    "cat",
-    "dirname",
-    "fold",
-    "grep",
-    "head",
-    "mkdir",
-    "mktemp",
-    "paste",
-    "rm",
-    "sed",
-    "sh",
-    "sort",
-    "tr",
-    "uname",
-]
-BUILD_SCRIPT = """set -eu
-. scripts/dependencies.sh
-need_dependencies "$1" sh build.sh "$@"
-echo "built with ${CONDA_PREFIX:-the system}"
-"""
-CONDA = """case $1 in
-run) while [ "$1" != --prefix ]; do shift; done; export CONDA_PREFIX=$2; shift 2; exec "$@" ;;
-*) mkdir -p build/conda-env ;;
-esac"""
-
-
-def read_yaml(name):
-    return yaml.safe_load((SOURCE / name).read_text("utf-8"))
-
-
-def test_the_recipe_agrees_with_the_project():
-    recipe = read_yaml("scripts/conda/recipe.yaml")
-    project = tomllib.loads((SOURCE / "pyproject.toml").read_text("utf-8"))["project"]
-    needs = recipe["requirements"]
-    listed = {
-        need if isinstance(need, str) else need["then"] for need in needs["build"] + needs["host"]
-    }
-    unlisted = set(read_yaml("environment.yml")["dependencies"]) - listed
-
-    assert recipe["package"] == {"name": project["name"], "version": tessera.__version__}
-    assert [need.replace(" ", "") for need in needs["run"]] == [
-        "libopenblas",
-        "python",
-        *project["dependencies"],
-    ]
-    assert unlisted == {"binutils", "c-compiler", "cxx-compiler", "make", "pyyaml"}
+BASIC_COMMANDS = ["cat", "dirname", "grep", "head", "realpath", "sed", "sh", "sort", "tr", "uname"]
+PYTHON = "python" + (SOURCE / ".python-version").read_text().strip()
 
 
 class System:
+    """A Debian that has all tools, and of the packages only ninja-build."""
+
     def __init__(self, root):
         self.root = root
         shutil.copytree(SOURCE / "scripts", root / "scripts")
-        (root / "tests").mkdir()
-        for name in ["environment.yml", "tests/environment.yml"]:
-            shutil.copy(SOURCE / name, root / name)
-        (root / "build.sh").write_text(BUILD_SCRIPT)
+        shutil.copy(SOURCE / ".python-version", root)
         (root / "calls").touch()
         (root / "bin").mkdir()
         for name in BASIC_COMMANDS:
             (root / "bin" / name).symlink_to(shutil.which(name))
+        for name in ["cc", "c++", "python3", PYTHON, "apt-get"]:
+            self.mock(name)
+        self.mock("cmake", "echo cmake version 4.10.0")
+        self.mock("id", "echo 0")
+        self.mock("dpkg-query", "echo installed ninja-build; echo config-files libsleef-dev")
 
     def mock(self, name, body=""):
         path = self.root / "bin" / name
         path.write_text(f'#!/bin/sh\necho "{name} $*" >>"{self.root}/calls"\n{body}\n')
         path.chmod(0o755)
 
-    def mock_apt(self, body):
-        self.mock("id", "echo 0")
-        self.mock("dpkg-query", "echo installed 1")
-        self.mock("dpkg", "exit 1")  # every version is too old
-        self.mock("apt-get", body)
-
-    def calls(self, start):
+    def calls_of_apt(self):
         lines = (self.root / "calls").read_text().splitlines()
-        return [line for line in lines if line.startswith(start)]
+        return [line.split() for line in lines if line.startswith("apt-get")]
 
-    def build(self, group="build"):
+    def run(self, script, *words, **variables):
         return subprocess.run(
-            ["sh", "build.sh", group],
+            ["sh", f"scripts/{script}", *words],
             cwd=self.root,
-            env={"PATH": str(self.root / "bin")},
+            env={"PATH": str(self.root / "bin"), **variables},
             capture_output=True,
             text=True,
             timeout=60,
@@ -109,47 +58,49 @@ def system(tmp_path):
     return System(tmp_path)
 
 
-def test_a_system_without_libraries_is_told_what_to_install(system):
-    done = system.build()
-    assert (done.returncode, done.stdout) == (1, "")
-    assert "micromamba" in done.stderr and "libsleef-dev" in done.stderr
+@pytest.mark.parametrize(
+    ("script", "python"),
+    [("demo.sh", None), ("install.sh", "python3"), ("test.sh", PYTHON)],
+)
+def test_missing_tools_are_named_before_anything_is_installed(system, script, python):
+    for name in ["python3", PYTHON]:
+        (system.root / "bin" / name).unlink()
+    system.mock("cc", '[ "$1" = --version ] && echo gcc 12.2')
+    system.mock("cmake", "echo cmake version 3.25.1")
+
+    done = system.run(script)
+
+    assert done.returncode == 1 and system.calls_of_apt() == []
+    assert "GCC 16 or Clang 22 (cc is gcc 12.2)" in done.stderr
+    assert "CMake 4.4 (cmake is cmake version 3.25.1)" in done.stderr
+    assert f"({python} is not on PATH)" in done.stderr if python else "Python" not in done.stderr
+    assert "environment.yml" in done.stderr
 
 
-def test_libraries_that_cmake_finds_are_preferred_to_conda(system):
-    system.mock("cmake")
-    system.mock("micromamba", CONDA)
-    assert system.build().stdout == "built with the system\n"
+def test_apt_installs_only_the_libraries_that_are_missing(system):
+    assert system.run("install-deps.sh", "python").returncode == 0
+    installed = set(system.calls_of_apt()[-1])
+    assert "libsleef-dev" in installed
+    assert not installed & {"ninja-build", "gcc", "g++", "cmake", "python3-dev"}
 
 
-def test_apt_upgrades_only_what_is_too_old(system):
-    system.mock_apt("")
-    assert system.build().stdout.endswith("built with the system\n")
-    [call] = system.calls("apt-get satisfy -y")
-    assert "cmake (>= 3.25)" in call and "ninja" not in call
+def test_a_user_without_root_is_told_what_to_install(system):
+    system.mock("id", "echo 1000")
+    done = system.run("install-deps.sh")
+    assert done.returncode == 1
+    assert "apt-get install binutils" in done.stderr and "environment.yml" in done.stderr
 
 
-def test_a_failed_download_stops_the_script(system):
-    system.mock_apt('[ "$2" != -y ]')
-    system.mock("micromamba", CONDA)
-    assert system.build().returncode == 1
-    assert system.calls("micromamba") == []
+def test_a_conda_environment_takes_the_place_of_apt(system, tmp_path):
+    (tmp_path / "conda/lib/pkgconfig").mkdir(parents=True)
+    (tmp_path / "conda/lib/pkgconfig/sleef.pc").touch()
+    done = system.run("install-deps.sh", "test", CONDA_PREFIX=str(tmp_path / "conda"))
+    assert done.returncode == 0 and system.calls_of_apt() == []
 
 
-@pytest.mark.parametrize("tool", ["micromamba", "mamba", "conda"])
-def test_conda_replaces_packages_that_are_too_old(system, tool):
-    system.mock_apt('[ "$1" = update ]')
-    system.mock(tool, CONDA)
-
-    for group in ["build", "build", "test", "build"]:
-        assert system.build(group).stdout.endswith(f"built with {system.root}/build/conda-env\n")
-
-    assert system.calls("apt-get satisfy -y") == []
-    verbs = [call.split()[1] for call in system.calls(tool)]
-    assert verbs == ["create", "run", "run", "install", "run", "run"]
-    installed = (system.root / "build/conda-env/installed.txt").read_text().splitlines()
-    wanted = read_yaml("environment.yml")["dependencies"]
-    wanted += read_yaml("tests/environment.yml")["dependencies"]
-    assert set(installed) | {"xbyak"} == set(wanted)
+def test_an_unknown_group_is_refused(system):
+    done = system.run("install-deps.sh", "tests", "build")
+    assert done.returncode == 1 and "no group is called tests" in done.stderr
 
 
 def test_checks_resume_only_on_the_same_sources(tmp_path):
