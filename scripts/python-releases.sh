@@ -3,7 +3,6 @@
 #
 # Makes an environment with other releases of the libraries that the Python package works with:
 #
-#   sh scripts/python-releases.sh oldest    build/python-oldest, unless it is up to date
 #   sh scripts/python-releases.sh newest    build/python-newest, anew each time; needs micromamba
 #   sh scripts/python-releases.sh free-threaded    likewise, for a Python without the GIL
 #
@@ -12,8 +11,6 @@
 set -eu
 
 cd "$(dirname "$0")/.."
-pins=tests/python/requirements-oldest.txt
-unsupported="2023.1.0 2024.3.0" # of xarray, for tests/python/unsupported_xarray.py
 
 # Compiling every module would take longer than the tests, so warm_up compiles those that they use.
 install()
@@ -25,28 +22,6 @@ warm_up()
 {
     PYTHONDONTWRITEBYTECODE='' "$env/bin/python" -c \
         'import dask.array, flox.xarray, netCDF4, pytest, scipy.interpolate, xarray, zarr'
-}
-
-make_oldest()
-{
-    wanted=$(cat "$pins" && echo "$unsupported")
-    if [ "$wanted" = "$(cat "$env/installed.txt" 2>/dev/null)" ]; then
-        return
-    fi
-    sh scripts/install-deps.sh python
-    rm -rf "$env"
-    # The oldest NumPy has no wheels for later releases of Python.
-    if [ -x /usr/bin/python3.11 ]; then
-        /usr/bin/python3.11 -m venv "$env"
-    else
-        make_from_conda python=3.11
-    fi
-    install -r "$pins"
-    for version in $unsupported; do
-        install --no-deps --target "$env/unsupported/$version" "xarray==$version"
-    done
-    warm_up
-    echo "$wanted" >"$env/installed.txt"
 }
 
 make_from_conda()
@@ -62,9 +37,8 @@ make_from_conda()
 make_newest()
 {
     make_from_conda python
-    # The direct dependencies among the pins, without their versions.
-    # shellcheck disable=SC2046
-    install --only-binary :all: $(sed -n '/^# Indirect/q; s/==.*//p' "$pins")
+    install --only-binary :all: numpy xarray dask flox zarr pyyaml cloudpickle bottleneck fsspec \
+        netCDF4 pytest scipy
     warm_up
     "$env/bin/python" --version
     "$env/bin/python" -m pip freeze
@@ -82,11 +56,10 @@ make_free_threaded()
 env=build/python-${1:-}
 mkdir -p build
 case ${1:-} in
-oldest) make_oldest ;;
 newest) make_newest ;;
 free-threaded) make_free_threaded ;;
 *)
-    echo "usage: python-releases.sh oldest|newest|free-threaded" >&2
+    echo "usage: python-releases.sh newest|free-threaded" >&2
     exit 2
     ;;
 esac

@@ -254,12 +254,11 @@ tsi_py_interrupt_wait_ns(void)
     return since_ns != 0 ? tsi_clock_ns() - since_ns : 0;
 }
 
-// Python 3.13 and later may block the threads that still run at its exit. Earlier releases end
-// them.
+// Python may block the threads that still run at its exit.
 bool
 tsi_py_interrupt_has_frozen(void)
 {
-    if (Py_IsInitialized() || Py_Version < 0x030D0000) {
+    if (Py_IsInitialized()) {
         return false;
     }
     pthread_mutex_lock(&lock);

@@ -10,7 +10,7 @@ warnings.simplefilter("always")
 {before}
 {imports}
 import flox, numpy as np
-xarray.set_options(use_flox=False)  # which an old xarray may call wrongly
+xarray.set_options(use_flox=False)
 x = xarray.DataArray(np.arange(6.0), {{"t": [0, 0, 1, 1, 2, 2]}}, "t", "v")
 for one in (x, x.chunk(2)):
     assert one.groupby("t").sum().values.tolist() == [1, 5, 9]

@@ -15,7 +15,7 @@ from inspect import Parameter
 from typing import Any
 
 from tessera._compat import releases
-from tessera._util import imports
+from tessera._util import imports, versions
 
 Function = Callable[..., Any]
 
@@ -27,7 +27,6 @@ MODULES = {
     ),
     "rioxarray": ("xarray.patches_rasters",),
     "flox": ("flox.patches",),
-    "flox.xarray": ("flox.patches_xarray",),
 }
 POSITIONAL = (Parameter.POSITIONAL_ONLY, Parameter.POSITIONAL_OR_KEYWORD)
 MISSING = (AttributeError, ImportError)  # how a wrapper fails if an internal is gone
@@ -35,12 +34,20 @@ MISSING = (AttributeError, ImportError)  # how a wrapper fails if an internal is
 _watched: set[str] = set()
 
 
+def _patch(library: str) -> None:
+    if versions.complaint(library):
+        from tessera._compat.outdated import guard
+
+        guard(library)
+    else:
+        releases.adapt(library, *(f"{__package__}.{name}" for name in MODULES[library]))
+
+
 def watch() -> None:
     """Patch each library as soon as it is imported."""
     for library in sorted(MODULES.keys() - _watched):
         _watched.add(library)
-        modules = [f"{__package__}.{name}" for name in MODULES[library]]
-        imports.when_imported(library, functools.partial(releases.adapt, library, *modules))
+        imports.when_imported(library, functools.partial(_patch, library))
 
 
 def _fits(wrapper: Function, usual: Function) -> bool:
@@ -142,7 +149,6 @@ def _install(target: str, wrapper: Function, everywhere: bool, reads: Collection
 def wraps(
     *targets: str,
     everywhere: bool = False,
-    optional: bool = False,
     reads: Collection[str] = (),
     when: bool = True,
 ) -> Callable[[Function], Function]:
@@ -151,9 +157,8 @@ def wraps(
     Of a property, the getter is replaced.
 
     With `everywhere` the function object is changed, so that this also holds for modules that have
-    imported it by name. With `optional`, releases that lack the function need no wrapper. `reads`
-    names the parameters that the wrapper looks up among its `*args` and `**keywords`. Nothing is
-    replaced if `when` is false.
+    imported it by name. `reads` names the parameters that the wrapper looks up among its `*args` and
+    `**keywords`. Nothing is replaced if `when` is false.
     """
 
     def install(wrapper: Function) -> Function:
@@ -161,7 +166,7 @@ def wraps(
             if releases.has(target):
                 with releases.Reporting(target):
                     _install(target, wrapper, everywhere, reads)
-            elif not optional:
+            else:
                 releases.report(target, f"has no {target}")
         return wrapper
 

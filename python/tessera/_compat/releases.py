@@ -1,7 +1,7 @@
 # SPDX-License-Identifier: Apache-2.0
-"""Finds the internals of xarray and flox in any release, and warns once if some do not fit.
+"""Finds the internals of xarray and flox, and warns once if some do not fit.
 
-A *place* is written as "module:attribute". It names where current releases have the object.
+A *place* is written as "module:attribute".
 """
 
 import contextlib
@@ -10,16 +10,8 @@ import importlib
 import sys
 from typing import Any, NoReturn
 
+from tessera._util import versions
 from tessera._util.warnings import warn
-
-# The modules in which earlier releases have the contents of a module.
-FORMERLY = {
-    "xarray.backends.writers": ("xarray.backends.api", "xarray.core.datatree_io"),
-    "xarray.computation.apply_ufunc": ("xarray.core.computation",),
-    "xarray.computation.nanops": ("xarray.core.nanops",),
-    "xarray.computation.rolling": ("xarray.core.rolling",),
-    "xarray.computation.weighted": ("xarray.core.weighted",),
-}
 
 
 class _Misfits:
@@ -50,8 +42,9 @@ _misfits = _Misfits()
 
 def report(target: str, what: str) -> None:
     """Note a misfit in the library of `target`. `what` continues the words "xarray, which"."""
-    if not _misfits.is_told:
-        _misfits.found.append((target.partition(":")[0].partition(".")[0], what))
+    library = target.partition(":")[0].partition(".")[0]
+    if not _misfits.is_told and not versions.complaint(library):  # an old one gets an error instead
+        _misfits.found.append((library, what))
         _misfits.tell()
 
 
@@ -74,6 +67,8 @@ class Reporting:
 
 def adapt(library: str, *modules: str) -> None:
     """Import the modules of Tessera that change `library`. The failure of one spares the others."""
+    if versions.complaint(library):
+        return
     with Reporting(library):
         for module in modules:
             with Reporting(library):
@@ -84,11 +79,10 @@ def locate(target: str) -> tuple[Any, str]:
     """Return the module or class that has the object, and its name there, or raise ImportError."""
     module, _, path = target.partition(":")
     *owners, name = path.split(".")
-    for candidate in (module, *FORMERLY.get(module, ())):
-        with contextlib.suppress(Exception):  # importing a module of a library may fail in any way
-            owner = functools.reduce(getattr, owners, importlib.import_module(candidate))
-            if hasattr(owner, name):
-                return owner, name
+    with contextlib.suppress(Exception):  # importing a module of a library may fail in any way
+        owner = functools.reduce(getattr, owners, importlib.import_module(module))
+        if hasattr(owner, name):
+            return owner, name
     raise ImportError(f"there is no {target}")
 
 

@@ -30,7 +30,7 @@ from tessera._graph.task_graph import Deferred
 from tessera._runtime import settings
 from tessera._runtime.background import Persist
 from tessera._runtime.limits import check_chunk_objects
-from tessera._util import hooks, policy, scoped
+from tessera._util import hooks, policy, scoped, versions
 from tessera._util.nested import leaves, mapped, parts_of
 
 __all__ = ["compute", "persist"]
@@ -71,7 +71,7 @@ def _finished(values: Any, name: str, options: dict[str, Any]) -> tuple[Any, ...
         shared = {k: v for k, v in options.items() if not hasattr(v, "session")}
         if callable(shared.get("scheduler")):  # Dask would call the client of client.get again
             shared["scheduler"] = partial(shared["scheduler"])
-        done = iter(getattr(sys.modules["dask"], name)(*theirs, **shared))
+        done = iter(getattr(versions.supported("dask"), name)(*theirs, **shared))
         values = mapped(lambda x: next(done) if is_of_dask(x) else x, values)
     return tuple(x.snapshot if type(x) is Captured else x for x in values)
 

@@ -31,7 +31,7 @@ def needs_client_certificate() -> bool:
     try:
         mtls = import_module("google.auth.transport.mtls")
         return bool(mtls.should_use_client_cert() and mtls.has_default_client_cert_source())
-    except ImportError, AttributeError:  # an old release leaves the choice to its caller
+    except ImportError:
         return False
 
 

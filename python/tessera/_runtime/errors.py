@@ -77,7 +77,7 @@ class JobCancelledError(CancelledError, RuntimeError):
 ERRORS: dict[str, type[Exception]] = {
     "TESS_EINVAL": ValueError,
     "TESS_ESHAPE": ValueError,
-    "TESS_EAXIS": getattr(np, "exceptions", np).AxisError,
+    "TESS_EAXIS": np.exceptions.AxisError,
     "TESS_EDTYPE": TypeError,
     "TESS_ECHUNKS": ValueError,
     "TESS_EINDEX": IndexError,

@@ -62,11 +62,10 @@ def _path_at(instructions: list[dis.Instruction], start: int) -> Path:
     path = []
     while start + 1 < len(instructions):
         first, second = instructions[start : start + 2]
-        is_subscript = second.opname == "BINARY_SUBSCR" or second.argrepr == "[]"
-        if first.opname in ("LOAD_ATTR", "LOAD_METHOD"):
+        if first.opname == "LOAD_ATTR":
             path.append(Step(first.argval, is_item=False))
             start += 1
-        elif first.opname in ("LOAD_CONST", "LOAD_SMALL_INT") and is_subscript:
+        elif first.opname in ("LOAD_CONST", "LOAD_SMALL_INT") and second.argrepr == "[]":
             path.append(Step(first.argval, is_item=True))
             start += 2
         else:
@@ -77,9 +76,9 @@ def _path_at(instructions: list[dis.Instruction], start: int) -> Path:
 def _loads_in(instructions: list[dis.Instruction]) -> Iterator[tuple[str, Path]]:
     for position, instruction in enumerate(instructions):
         operation, names = instruction.opname, instruction.argval
-        is_variable = instruction.opcode in VARIABLE_OPCODES and operation != "LOAD_CLOSURE"
+        is_variable = instruction.opcode in VARIABLE_OPCODES
         if operation in GLOBAL_LOADS or (is_variable and "LOAD" in operation):
-            # Since Python 3.13, one instruction may load two variables.
+            # One instruction may load two variables.
             *others, last = names if isinstance(names, tuple) else (names,)
             yield from ((name, ()) for name in others)
             yield last, _path_at(instructions, position + 1)

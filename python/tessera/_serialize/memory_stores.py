@@ -8,18 +8,13 @@ would take every chunk for the fill value.
 from importlib import import_module
 from typing import Any
 
-STORE_CLASSES = frozenset(
-    {"FsspecStore", "FSStore", "UrlStore"}
-)  # of zarr-python 3 and 2, and ours
+STORE_CLASSES = ("FsspecStore", "UrlStore")  # zarr-python's and ours
 
 
 def _copy(files: dict[str, bytes], is_read_only: bool) -> Any:
-    storage = import_module("zarr.storage")
-    if hasattr(storage, "KVStore"):
-        return storage.KVStore(files)
     buffer = import_module("zarr.core.buffer").default_buffer_prototype().buffer
     contents = {key: buffer.from_bytes(data) for key, data in files.items()}
-    return storage.MemoryStore(contents, read_only=is_read_only)
+    return import_module("zarr.storage").MemoryStore(contents, read_only=is_read_only)
 
 
 def reduced(value: Any) -> tuple[Any, ...] | None:

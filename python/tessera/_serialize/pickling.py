@@ -165,7 +165,7 @@ def _wrapper_of(ufunc: Any) -> Any:
 
 def _reduced_code(code: types.CodeType) -> tuple[Any, ...]:
     """Later formats of marshal depend on reference counts, but format 2 lacks constant slices."""
-    if sys.version_info >= (3, 14) and code.co_consts:
+    if code.co_consts:
         with_constants = operator.methodcaller("replace", co_consts=code.co_consts)
         return operator.call, (with_constants, code.replace(co_consts=()))
     return marshal.loads, (marshal.dumps(code, 2),)

@@ -32,7 +32,7 @@ def _bare(value: Any) -> Any:
 def name_of(function: Any) -> str | None:
     """Return the name under which a worker would register it. Only top-level functions have one."""
     name = getattr(function, "__name__", None)
-    home = getattr(function, "__module__", "numpy")  # ufuncs before NumPy 2.2 do not tell
+    home = getattr(function, "__module__", "numpy")  # the ufuncs of other packages have none
     module = sys.modules.get(home)
     if not isinstance(name, str) or _bare(getattr(module, name, None)) is not function:
         return None

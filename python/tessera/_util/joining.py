@@ -6,6 +6,6 @@ import threading
 
 
 def join(thread: threading.Thread, timeout: float | None = None) -> None:
-    """Wait for a thread, unless Python is exiting. Python 3.13 would then wait forever."""
+    """Wait for a thread, unless Python is exiting. A join would then raise an error."""
     if not sys.is_finalizing():
         thread.join(timeout)

@@ -44,7 +44,6 @@ FILE_FIELDS = (
 # The properties that are read too, because h5py and obstore keep these outside of Python.
 PROPERTIES = ("file", "filename", "prefix")
 OPAQUE = (str, bytes, int, float, dict, set, type, types.ModuleType, types.FunctionType)
-PLAIN_STORES = ("LocalStore", "DirectoryStore")  # of zarr-python 3 and 2
 SCHEME_ALIASES = {"s3a": "s3", "gcs": "gs", "az": "abfs"}
 ZARR_DOCUMENTS = ("zarr.json", ".zgroup", ".zarray")
 
@@ -210,16 +209,11 @@ def is_zarr_array(value: Any) -> bool:
     return _has(value, "store", "path", "shape", "__getitem__")
 
 
-def _chunk_store(array: Any) -> Any:
-    """zarr-python 2 may keep the chunks of an array apart from its metadata."""
-    return getattr(array, "chunk_store", array.store)
-
-
 def plain_directory(array: Any) -> str | None:
     """Return the directory of an array of zarr-python, if its store does nothing but access files."""
-    kind = type(_chunk_store(array)) if is_zarr_array(array) else object
-    is_plain = kind.__module__.startswith("zarr.") and kind.__name__ in PLAIN_STORES
-    return store_locations(_chunk_store(array), array.path)[0] if is_plain else None
+    kind = type(array.store) if is_zarr_array(array) else object
+    is_plain = kind.__module__.startswith("zarr.") and kind.__name__ == "LocalStore"
+    return store_locations(array.store, array.path)[0] if is_plain else None
 
 
 def _of_file(value: Any) -> list[str]:
@@ -260,7 +254,7 @@ def _examined(value: Any) -> tuple[list[str], Iterable[Any]]:
     if _has(value, "filepath", "isopen"):  # a dataset or group of netCDF4
         return [location_of(value.filepath())] if value.isopen() else [], ()
     if is_zarr_array(value):
-        return store_locations(_chunk_store(value), value.path), ()
+        return store_locations(value.store, value.path), ()
     fields = _fields(value)
     found = _of_file(value) or _named_files(fields)
     return found, () if found else fields.values()

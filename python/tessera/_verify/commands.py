@@ -8,6 +8,7 @@ import secrets
 import sys
 from collections.abc import Callable
 
+from tessera._compat.dask import installed
 from tessera._util.warnings import PACKAGE
 from tessera._verify import recording
 from tessera._verify.causes import Causes
@@ -51,6 +52,8 @@ def record(path: str, program: Callable[[], None], outputs: list[str]) -> int:
     spec = importlib.util.find_spec("dask")
     if spec is None or str(spec.origin).startswith(PACKAGE):
         raise RecordingError("--record runs the program on Dask, which is not installed")
+    if complaint := installed.complaint():
+        raise RecordingError(complaint)
     seed = secrets.randbits(52)
     writer, count = recording.Writer(path, seed), 0
 

@@ -11,6 +11,7 @@ from typing import Any
 
 import numpy as np
 
+from tessera._util import versions
 from tessera._verify import zarr_chunks
 from tessera._verify.earlier import Earlier, is_zarr, matches
 from tessera._verify.recording import History
@@ -57,7 +58,7 @@ def _variable(name: str, variable: Any, chunks: Any, attributes: Any, dims: Any)
 
 
 def _dimensions_of(array: Any) -> Any:
-    names = getattr(getattr(array, "metadata", None), "dimension_names", None)
+    names = getattr(array.metadata, "dimension_names", None)
     return names or array.attrs.get("_ARRAY_DIMENSIONS")
 
 
@@ -80,7 +81,7 @@ def _of_zarr_node(name: str, node: Any, earlier: Earlier) -> Iterator[Part]:
 
 
 def _open_zarr(path: Path | str) -> Any:
-    return importlib.import_module("zarr").open(str(path), mode="r")
+    return versions.supported("zarr").open(str(path), mode="r")
 
 
 def zarr_regions(

@@ -15,10 +15,9 @@ WRAPPERS_MAX = 20
 def of_zarr(array: Any) -> str:
     """Return the folder of an array of zarr-python, MEMORY, or "" for any other store."""
     kind = type(array.store).__name__
-    if kind in ("LocalStore", "DirectoryStore"):  # zarr-python 3 and 2
-        root = getattr(array.store, "root", None) or array.store.path
-        return os.path.realpath(os.path.join(str(root), str(array.path)))
-    return MEMORY if kind in ("MemoryStore", "KVStore") else ""
+    if kind == "LocalStore":
+        return os.path.realpath(os.path.join(str(array.store.root), str(array.path)))
+    return MEMORY if kind == "MemoryStore" else ""
 
 
 def is_zarr_folder(array: Any) -> bool:

@@ -74,8 +74,8 @@ def of_path(text: str) -> Target:
 def _target_of(value: Any, region: Any = None) -> Target:
     if hasattr(type(value), "__getitem__") and hasattr(value, "shape"):
         return Target(f"a target of the type {type(value).__name__}", array=value, region=region)
-    if type(value).__name__ in ("LocalStore", "DirectoryStore"):  # zarr-python 3 and 2
-        value = getattr(value, "root", None) or value.path
+    if type(value).__name__ == "LocalStore":
+        value = value.root
     if not isinstance(value, (str, os.PathLike)):
         return Target(f"a target of the type {type(value).__name__}")
     text = os.fsdecode(value).removeprefix("file://")

@@ -18,13 +18,11 @@ from tessera._verify.summaries import Box
 
 
 def _chunk_shape(array: Any) -> list[int]:
-    return [max(1, size) for size in getattr(array, "shards", None) or array.chunks]
+    return [max(1, size) for size in array.shards or array.chunks]
 
 
 def _key_of(array: Any, index: tuple[int, ...]) -> str:
-    if hasattr(array, "metadata"):
-        return str(array.metadata.encode_chunk_key(index))
-    return str(array._chunk_key(index or (0,))).removeprefix(array._key_prefix)  # zarr-python 2
+    return str(array.metadata.encode_chunk_key(index))
 
 
 def _number_of(index: Sequence[int], counts: Sequence[int]) -> int:

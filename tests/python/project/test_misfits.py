@@ -1,18 +1,14 @@
 # SPDX-License-Identifier: Apache-2.0
 """A release that Tessera does not fit gives one warning. Each such change needs its own process."""
 
-import re
 import sys
-import tomllib
 import types
 
-import folders
 import pytest
 from other_arrays import warnings_of
 from tessera._compat import releases
 from tessera._compat.patches import wraps
 
-ROOT = folders.SOURCE
 OURS = "assert x.chunk(2, chunked_array_type='tessera').rolling(t=2).sum().values[-1] == 9"
 
 SEVERAL = """
@@ -93,8 +89,7 @@ def test_function_without_a_parameter_that_the_wrapper_reads_is_not_wrapped(libr
     assert library.f() == 1
 
 
-def test_only_a_missing_function_that_is_needed_is_reported(library):
-    wraps("library:unneeded", optional=True)(negated)
+def test_missing_function_is_reported(library):
     with pytest.warns(UserWarning, match="not compatible with library .* has no library:Some.gone"):
         wraps("library:Some.gone")(negated)
 
@@ -122,21 +117,3 @@ def test_error_of_the_library_is_raised_without_a_second_call(library):
     with pytest.raises(AttributeError, match="absent"):
         library.f(1, 0)
     assert calls == [1]
-
-
-def test_bounds_pins_and_manual_agree():
-    def versions(pattern, text):
-        found = re.findall(pattern, text, re.MULTILINE)
-        return {name.lower(): re.sub(r"(\.0)+$", "", version) for name, version in found}
-
-    project = tomllib.loads((ROOT / "pyproject.toml").read_text())["project"]
-    needs = [
-        *project["dependencies"],
-        *(x for s in project["optional-dependencies"].values() for x in s),
-    ]
-    bounds = versions(r"^(\w+)>=([\d.]+)$", "\n".join(needs))
-    pins = versions(r"^(\w+)==(.+)$", (ROOT / "tests/python/requirements-oldest.txt").read_text())
-    manual = versions(r"^\| `(\w+)` \| ([\d.]+) \|", (ROOT / "docs/start/install.md").read_text())
-    assert len(bounds) == len(needs) and manual == bounds
-    del bounds["cloudpickle"]  # of which Dask needs a later release
-    assert bounds == {name: pins[name] for name in bounds}

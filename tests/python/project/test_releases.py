@@ -1,8 +1,5 @@
 # SPDX-License-Identifier: Apache-2.0
-"""The short suite for each supported release of xarray, NumPy, Dask, flox and zarr-python.
-
-It uses only what the oldest releases have, and also runs under `python -m tessera`.
-"""
+"""A short suite for new releases of xarray, NumPy, Dask, flox and zarr-python, in both modes."""
 
 import importlib
 import pickle

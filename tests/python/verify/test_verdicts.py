@@ -9,7 +9,6 @@ import random
 import re
 from pathlib import Path
 
-import dask.array
 import folders
 import numpy as np
 import pytest
@@ -149,9 +148,8 @@ KNOWN = {
 @pytest.mark.direct
 @pytest.mark.parametrize("half", [0, 1])  # because a report names the causes of ten lines
 def test_each_known_difference_is_named_as_a_likely_cause(half):
-    # xarray does not pass an array to bottleneck if it has a namespace, as Dask's have since 2027.1.
-    has_namespace = hasattr(dask.array.Array, "__array_namespace__")
-    absent = ("rolling-ddof", "rolling-infinity") if has_namespace else ()
+    # xarray does not pass an array to bottleneck if it has a namespace, as Dask's have.
+    absent = "rolling-ddof", "rolling-infinity"
     names = [name for name in known.BY_NAME if name not in absent][half::2]
     calls = "".join(f"        {KNOWN[name]}.compute()  # Different: {name}\n" for name in names)
     start = """

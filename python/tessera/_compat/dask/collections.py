@@ -4,7 +4,6 @@
 Dask optimizes their graphs, and Tessera runs the tasks as delayed calls.
 """
 
-import importlib
 import math
 from collections.abc import Sequence
 from functools import partial
@@ -75,18 +74,10 @@ def _optimized_together(
     collections: Sequence[Any], optimize_graph: bool, is_sent_later: bool
 ) -> Sequence[Any]:
     convert = partial(delayed_of, is_sent_later=is_sent_later)
-    if not installed.is_installed():
-        graphs = [x.__dask_graph__() for x in collections]
-    elif installed.spec_of("dask._expr") and hasattr(
-        importlib.import_module("dask._expr"), "FinalizeCompute"
-    ):
+    if installed.is_installed():
         compute = installed.own("dask.base", "compute")
         return list(compute(*collections, scheduler=convert, optimize_graph=optimize_graph))
-    else:
-        graph = installed.own("dask.base", "collections_to_dsk")(collections, optimize_graph)
-        graphs = [graph] * len(collections)
-    pairs = zip(collections, graphs, strict=True)
-    return [_finalized(x, convert(graph, x.__dask_keys__())) for x, graph in pairs]
+    return [_finalized(x, convert(x.__dask_graph__(), x.__dask_keys__())) for x in collections]
 
 
 def _sorted(values: Any) -> tuple[dict[int, Any], list[Any]]:

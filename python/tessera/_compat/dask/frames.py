@@ -8,12 +8,9 @@ same partitions. Every operation that shuffles is lowered to one of the two expr
 import inspect
 from typing import Any
 
-from tessera._compat.dask import installed
 from tessera._compat.patches import Function, wraps
 
-# Before 2025, the expressions were a separate package.
 EXPRESSIONS = "dask.dataframe.dask_expr"
-EXPRESSIONS = EXPRESSIONS if installed.spec_of(EXPRESSIONS) else "dask_expr"
 
 
 @wraps("dask.utils:get_default_shuffle_method", everywhere=True)
@@ -28,17 +25,17 @@ def _lower_with_tasks(usual: Function, expression: Any, parameter: str) -> Any:
     return usual(expression)
 
 
-@wraps(f"{EXPRESSIONS}._shuffle:Shuffle._lower", optional=True)
+@wraps(f"{EXPRESSIONS}._shuffle:Shuffle._lower")
 def _lower_shuffle(usual: Function, /, expression: Any) -> Any:
     return _lower_with_tasks(usual, expression, "method")
 
 
-@wraps(f"{EXPRESSIONS}._merge:Merge._lower", optional=True)
+@wraps(f"{EXPRESSIONS}._merge:Merge._lower")
 def _lower_merge(usual: Function, /, expression: Any) -> Any:
     return _lower_with_tasks(usual, expression, "shuffle_method")
 
 
-@wraps(f"{EXPRESSIONS}._collection:FrameBase.shuffle", optional=True, reads=["shuffle_method"])
+@wraps(f"{EXPRESSIONS}._collection:FrameBase.shuffle", reads=["shuffle_method"])
 def _shuffle(usual: Function, /, *args: Any, **keywords: Any) -> Any:
     """For "p2p", this method would ask Dask's workers which dtypes they support."""
     call = inspect.signature(usual).bind(*args, **keywords)

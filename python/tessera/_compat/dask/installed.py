@@ -5,6 +5,8 @@ Most of its modules are imported as usual. Where Tessera takes the name of a mod
 loaded aside when a program first asks for a name that Tessera lacks. The functions and classes that
 Tessera does have then replace the original's, so there is only one `Array` and one `Delayed`,
 and no name leads to Dask's own `Client`, `Scheduler` or `Worker`.
+
+A Dask that is too old counts as missing, and so do the packages that need it.
 """
 
 import collections
@@ -19,6 +21,8 @@ import threading
 from importlib.machinery import ModuleSpec, PathFinder, SourceFileLoader
 from types import ModuleType
 from typing import Any
+
+from tessera._util import versions
 
 SHIMS = os.path.join(os.path.dirname(__file__), "shims")
 PACKAGES = ("dask", "distributed", "dask_jobqueue")
@@ -35,6 +39,25 @@ _replaced: dict[tuple[str, str], Any] = {}
 _lock = threading.RLock()
 
 
+def _search_path() -> list[str]:
+    return [one for one in sys.path if one != SHIMS]
+
+
+@functools.cache
+def version() -> str | None:
+    """Return the version of the installed Dask, if it has one. It may be too old."""
+    if (spec := PathFinder.find_spec("dask", _search_path())) is None or not spec.origin:
+        return None
+    site = os.path.dirname(os.path.dirname(spec.origin))
+    found = (re.fullmatch(r"dask-(.+)\.dist-info", name) for name in sorted(os.listdir(site)))
+    return next((match[1] for match in found if match), None)
+
+
+def complaint() -> str | None:
+    """Return the message about the installed Dask, if it is too old."""
+    return (found := version()) and versions.complaint("dask", found)
+
+
 @functools.cache
 def spec_of(name: str) -> ModuleSpec | None:
     """Find a module of the installed Dask without importing anything."""
@@ -44,7 +67,7 @@ def spec_of(name: str) -> ModuleSpec | None:
     if parent:
         folders = getattr(spec_of(parent), "submodule_search_locations", None)
     else:
-        folders = [one for one in sys.path if one != SHIMS] if name in PACKAGES else None
+        folders = _search_path() if name in PACKAGES and not complaint() else None
     found = PathFinder.find_spec(name, folders) if folders else None
     if found is None or not found.origin:
         return None
@@ -55,16 +78,6 @@ def spec_of(name: str) -> ModuleSpec | None:
 
 def is_installed() -> bool:
     return spec_of("dask") is not None
-
-
-@functools.cache
-def version() -> str | None:
-    """Return the version of the installed Dask, if it has one."""
-    if (spec := spec_of("dask")) is None:
-        return None
-    site = os.path.dirname(os.path.dirname(str(spec.origin)))
-    found = (re.fullmatch(r"dask-(.+)\.dist-info", name) for name in sorted(os.listdir(site)))
-    return next((match[1] for match in found if match), None)
 
 
 @functools.cache

@@ -7,7 +7,6 @@ its inputs are the nearest arrays in it that still have a handle, and so can be 
 
 import functools
 import hashlib
-import importlib
 import os
 from typing import Any
 
@@ -15,6 +14,7 @@ from tessera import _core
 from tessera._graph.collections import arrays_of, maker_of
 from tessera._graph.task_graph import Deferred
 from tessera._serialize.tokens import given_name
+from tessera._util import versions
 from tessera._util.locations import is_zarr_array
 from tessera._util.nested import leaves
 
@@ -47,7 +47,7 @@ class _ZarrArray:
 
     @functools.cached_property
     def _opened(self) -> Any:
-        return importlib.import_module("zarr").open_array(self._location, mode="r")
+        return versions.supported("zarr").open_array(self._location, mode="r")
 
     def __getattr__(self, name: str) -> Any:
         if name not in ZARR_ATTRIBUTES:  # Dask asks the values of a graph for many others

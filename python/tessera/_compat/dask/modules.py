@@ -18,9 +18,9 @@ from typing import Any
 
 from tessera._compat import patches, releases
 from tessera._compat.dask import installed
-from tessera._util import imports, mode, policy
+from tessera._util import imports, mode, policy, versions
 
-DASK_VERSION = "2026.11.0"  # whose interface is followed
+DASK_VERSION = versions.MINIMUMS["dask"]  # whose interface is followed
 VERSIONS = {"dask": DASK_VERSION, "distributed": DASK_VERSION, "dask_jobqueue": "0.9.0"}
 PACKAGES = tuple(VERSIONS)
 
@@ -148,10 +148,13 @@ ADAPTERS = {
 
 def _version(package: str) -> str:
     """Libraries choose by it which of Dask's modules they import, so it is the installed one."""
-    return (installed.version() if package != "dask_jobqueue" else None) or VERSIONS[package]
+    is_of_dask = package != "dask_jobqueue" and installed.is_installed()
+    return (installed.version() if is_of_dask else None) or VERSIONS[package]
 
 
 def _missing(name: str) -> str:
+    if complaint := installed.complaint():
+        return f"{name} comes from Dask. {complaint}"
     if name.partition(".")[0] == "dask" and not installed.is_installed():
         return f"{name} is not available: Tessera takes it from Dask, which is not installed"
     if name.startswith("distributed") and not installed.spec_of("distributed"):

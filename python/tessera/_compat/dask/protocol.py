@@ -14,14 +14,13 @@ from functools import partial
 from typing import Any
 
 from tessera import _core
-from tessera._compat import releases
+from tessera._compat import outdated
 from tessera._compat.patches import Function, with_globals, wraps
-from tessera._util import imports, policy
+from tessera._util import imports, policy, versions
 
 # The functions that replace any operand of a data frame by its attribute `expr`.
 READERS_OF_EXPR = {
     "dask._expr": "_unpack_collections",
-    "dask.dataframe.dask_expr._core": "_unpack_collections",
     "dask.dataframe.dask_expr._expr": "_extract_meta",
 }
 
@@ -89,6 +88,7 @@ class Collection:
         return (self.__dask_tokenize__(),)
 
     def __dask_graph__(self) -> Any:
+        versions.require("dask")
         key = self.__dask_tokenize__()
         graphs = importlib.import_module("dask.highlevelgraph")
         return graphs.HighLevelGraph({key: {key: (_Single(self._value),)}}, {key: set()})
@@ -179,11 +179,6 @@ def _join_graphs(usual: Function, /, collections: Any, *args: Any, **keywords: A
     return usual(_as_collection(collections), *args, **keywords)
 
 
-def _take_argument(usual: Function, /, value: Any) -> Any:
-    """A function that Dask delays gets our arrays as they are."""
-    return usual(value if isinstance(value, _core.Array) else _as_collection(value))
-
-
 def _take_collection(usual: Function, /, collection: Any) -> Any:
     return usual(_as_collection(collection))
 
@@ -204,14 +199,14 @@ def adapt() -> None:
     """Wrap the functions through which a real Dask takes collections."""
     if policy.exposes_task_graphs:
         return
+    if versions.complaint("dask"):
+        outdated.guard("dask")
+        return
     wrap = partial(wraps, everywhere=True)
     wrap("dask.base:unpack_collections")(_find_collections)
     wrap("dask.base:get_collection_names")(_take_collection)
     wrap("dask.base:get_scheduler")(_choose_scheduler)
-    if releases.has("dask.base:collections_to_expr"):
-        wrap("dask.base:collections_to_expr")(_join_graphs)
-    else:
-        wrap("dask.delayed:unpack_collections")(_take_argument)
+    wrap("dask.base:collections_to_expr")(_join_graphs)
     for module, name in READERS_OF_EXPR.items():
-        install = wrap(f"{module}:{name}", optional=True)
+        install = wrap(f"{module}:{name}")
         imports.when_imported(module, partial(install, _take_operand))

@@ -16,6 +16,7 @@ from typing import Any
 from tessera._compat.dask import modules
 from tessera._compat.dask.installed import PACKAGES
 from tessera._runtime import settings
+from tessera._util import versions
 from tessera._util.libraries import is_library_file
 from tessera._util.warnings import warn
 
@@ -152,6 +153,7 @@ def install(shell: Any) -> None:
     if not old or modules.is_installed():
         modules.install()
         return
+    versions.require("dask")
     own = vars(sys.modules["__main__"]) if shell is None else shell.user_ns
     places = _places(old)
     if obstacle := _obstacle(own, shell, places):

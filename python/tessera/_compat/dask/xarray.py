@@ -28,12 +28,7 @@ def _load(entry_points: Any) -> dict[str, Any]:
     return _Managers(ours | _usual_load(others))
 
 
-@wraps(
-    "xarray.backends.locks:get_dask_scheduler",
-    "xarray.backends.locks:_get_scheduler",  # its earlier name
-    everywhere=True,
-    optional=True,
-)
+@wraps("xarray.backends.locks:get_dask_scheduler", everywhere=True)
 def _scheduler_of_writes(usual: Function, /, *args: Any, **keywords: Any) -> str:
     """Threads of this process write to xarray's open files, wherever the chunks are computed."""
     return "threaded"
@@ -42,5 +37,5 @@ def _scheduler_of_writes(usual: Function, /, *args: Any, **keywords: Any) -> str
 _usual_load, parallelcompat.load_chunkmanagers = parallelcompat.load_chunkmanagers, _load
 parallelcompat.list_chunkmanagers.cache_clear()
 # xarray remembers the class of Dask's arrays, if it has looked for that before Dask mode began.
-getattr(pycompat, "_cached_duck_array_modules", {}).pop("dask", None)
+pycompat._cached_duck_array_modules.pop("dask", None)
 daskmanager.DaskManager = TesseraManager

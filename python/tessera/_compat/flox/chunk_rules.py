@@ -30,10 +30,8 @@ PLANNED_LABELS_MAX = 2**22
 
 
 def _at_group_borders(codes: Any, chunks: Sequence[Axis], is_forced: bool) -> Sequence[Axis]:
-    """For sorted groups, recent releases of flox first move the chunk borders a little."""
-    move = getattr(sys.modules["flox.core"], "rechunk_for_blockwise", None)
-    if move is None or "force" not in (move.__kwdefaults__ or ()):
-        return chunks
+    """For sorted groups, flox first moves the chunk borders a little."""
+    move = sys.modules["flox"].rechunk_for_blockwise
     return tuple(move(zeros(codes.shape, chunks=chunks), -1, codes, force=is_forced)[1].chunks)
 
 

@@ -43,9 +43,7 @@ def _group(usual: Function, /, array: Any, *by: Any, **keywords: Any) -> Any:
         raise NotImplementedError(str(error) or message) from error
 
 
-@wraps(
-    "flox:is_supported_aggregation", everywhere=True, optional=True, when=not policy.passes_for_dask
-)
+@wraps("flox:is_supported_aggregation", everywhere=True, when=not policy.passes_for_dask)
 def _is_supported(usual: Function, /, array: Any, *args: Any, **keywords: Any) -> Any:
     if has_grid(array) and not isinstance(array._meta, np.ndarray):
         return False  # xarray then reduces each group on its own

@@ -2,21 +2,15 @@
 """xarray's linear and nearest `interp`, as expressions that read only the neighbours of new labels."""
 
 import functools
-import inspect
 from collections.abc import Hashable
 from typing import Any, NamedTuple
 
 import numpy as np
 
 import tessera.array as da
-from tessera._compat.releases import internal
 from tessera._compat.xarray.chunking import rules as chunk_rules
 from tessera._compat.xarray.internals.meanings import require_unchanged
 from tessera._runtime.fast_paths import require
-
-# Since 2026.12, xarray casts SciPy's result to the dtype of the input.
-KEEPS_DTYPE = "dtype" in inspect.signature(internal("xarray.core.missing:_interpnd")).parameters
-module_available = internal("xarray.namedarray.utils:module_available")
 
 PROBES = {"linear": "interp", "nearest": "interp nearest"}
 
@@ -62,13 +56,9 @@ def _along_axis(x: Any, axis: int, labels: _Labels) -> Any:
     else:
         low, high = da.take(x, above - 1, axis=axis), da.take(x, above, axis=axis)
         high = high.rechunk(low.chunks)
-    if module_available("scipy", "1.18"):
-        first, last = old[above - 1], old[above]
-        rising, falling = (new - first) / (last - first), (last - new) / (last - first)
-        return rising[column] * high + falling[column] * low
-    high = high * x.dtype.type(1)  # a function may return integers instead of the declared floats
-    slope = (high - low) / (old[above] - old[above - 1])[column]
-    return slope * (new - old[above - 1])[column] + low
+    first, last = old[above - 1], old[above]
+    rising, falling = (new - first) / (last - first), (last - new) / (last - first)
+    return rising[column] * high + falling[column] * low
 
 
 def _at_points(x: Any, axes: list[int], labels: list[_Labels]) -> Any:
@@ -137,7 +127,7 @@ def _at_vectors(
         require(is_own, f"the new labels vary along its dimension {new_dim!r}")
         data = (_nearest if method == "nearest" else _linear)(data, axes, group)
         data = data if extrapolates else _mask_outside(data, min(axes), group)
-        data = data.astype(x.dtype, copy=False) if KEEPS_DTYPE else data
+        data = data.astype(x.dtype, copy=False)
         dims = [dim for axis, dim in enumerate(dims) if axis not in axes]
         dims.insert(min(axes), new_dim)
     return type(x)(dims, data, x.attrs)

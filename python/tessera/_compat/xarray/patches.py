@@ -1,18 +1,15 @@
 # SPDX-License-Identifier: Apache-2.0
 """The operations of xarray that Tessera wraps. writers/patches.py has those that write files."""
 
-import functools
 import inspect
-import sys
-import types
 from typing import Any
 
 import numpy as np
 import xarray
 
 from tessera import _core
-from tessera._compat.patches import Function, with_globals, with_module, wraps
-from tessera._compat.releases import has, internal
+from tessera._compat.patches import Function, with_globals, wraps
+from tessera._compat.releases import internal
 from tessera._compat.xarray.chunking import rules as chunk_rules
 from tessera._compat.xarray.internals.meanings import require_unchanged
 from tessera._compat.xarray.quantities import (
@@ -43,16 +40,16 @@ outer_to_numpy_indexer = internal("xarray.core.indexing:_outer_to_numpy_indexer"
 is_duck_dask_array = internal("xarray.namedarray.utils:is_duck_dask_array")
 module_available = internal("xarray.namedarray.utils:module_available")
 
-# Modules that load an array unless it is one of Dask's. Those of the second kind do so only in
-# some releases.
+# Modules that load an array unless it is one of Dask's.
 ASKING_FOR_DASK = (
+    "backends.common",
     "coding.times",
+    "computation.fit",
     "computation.rolling",
     "computation.weighted",
     "core.accessor_dt",
     "core.variable",
 )
-SOMETIMES_ASKING = ("backends.common", "computation.fit", "conventions")
 
 
 def _is_ours(x: Any) -> bool:
@@ -78,30 +75,8 @@ def _runs_python() -> bool:
     *(f"xarray.{module}:is_duck_dask_array" for module in ASKING_FOR_DASK),
     when=not policy.passes_for_dask,
 )
-@wraps(
-    *(f"xarray.{module}:is_duck_dask_array" for module in SOMETIMES_ASKING),
-    optional=True,
-    when=not policy.passes_for_dask,
-)
 def _is_lazy(usual: Function, /, x: Any) -> Any:
     return (_is_ours(x) and _runs_python()) or usual(x)
-
-
-if not has("xarray.computation.fit:is_duck_dask_array"):
-
-    @wraps("xarray:Dataset.polyfit", when=not policy.passes_for_dask)
-    def _fit_lazily(usual: Function, /, ds: Any, *args: Any, **keywords: Any) -> Any:
-        """Here the fit asks for Dask in a module whose other functions must get the true answer."""
-        if lazy_variables(ds):
-            is_lazy = functools.partial(_is_lazy, is_duck_dask_array)
-            usual = with_globals(usual, is_duck_dask_array=is_lazy)
-        return usual(ds, *args, **keywords)
-
-
-@wraps("xarray.core.variable:is_0d_dask_array", optional=True, when=not policy.passes_for_dask)
-def _is_lazy_scalar(usual: Function, /, x: Any) -> Any:
-    """An index without dimensions drops its dimension."""
-    return x.ndim == 0 if _is_ours(x) else usual(x)
 
 
 @wraps(
@@ -133,26 +108,6 @@ def _encode_times(usual: Function, /, times: Any, *args: Any, **keywords: Any) -
         if (given.get("units") is None) != (given.get("dtype") is None):
             (times,) = _loaded(times)
     return usual(times, *args, **keywords)
-
-
-def _map_times(func: Function, times: Any, *args: Any, **keywords: Any) -> Any:
-    from tessera._compat.xarray.manager import TesseraManager
-
-    if keywords.get("dtype") is np.datetime64:  # which lacks the unit
-        keywords["dtype"] = times.dtype
-    return TesseraManager().map_blocks(func, times, *args, **keywords)
-
-
-ASKS_MANAGER = has("xarray.core.accessor_dt:get_chunked_array_type")
-TIME_ACCESSORS = () if ASKS_MANAGER else ("_get_date_field", "_round_field", "_strftime")
-
-
-@wraps(*(f"xarray.core.accessor_dt:{name}" for name in TIME_ACCESSORS))
-def _access_chunks(usual: Function, /, values: Any, *args: Any, **keywords: Any) -> Any:
-    """Until 2026.4, xarray imports `map_blocks` from Dask and does not ask the chunk manager."""
-    if _is_ours(values):
-        usual = with_module(usual, "dask.array", types.SimpleNamespace(map_blocks=_map_times))
-    return usual(values, *args, **keywords)
 
 
 @wraps("xarray.core.variable:as_compatible_data", everywhere=True)
@@ -247,21 +202,6 @@ def _interpolate_from_neighbours(
     return made
 
 
-@wraps("xarray.core.missing:interp_func", optional=True)
-def _interpolate_by_blocks(
-    usual: Function, /, var: Any, x: Any, new_x: Any, method: str, kwargs: Any
-) -> Any:
-    """xarray 2024.11 declares the dtype of the input, as described below."""
-    if _is_ours(var) and x and var.dtype.char in "efF":
-        size = 6 + (kwargs.get("order") or 0)
-        dtypes = [one.dtype if one.dtype.kind in "iuf" else float for one in (*x, *new_x)]
-        old = [xarray.Variable("old", np.arange(size, dtype=dtype)) for dtype in dtypes[: len(x)]]
-        new = [xarray.Variable("new", np.ones(1, dtype)) for dtype in dtypes[len(x) :]]
-        sample = usual(np.ones((size,) * len(x), var.dtype), old, new, method, dict(kwargs))
-        var = var.astype(sample.dtype)
-    return usual(var, x, new_x, method, kwargs)
-
-
 @wraps("xarray.core.missing:apply_ufunc")
 def _interpolate(usual: Function, /, func: Function, *args: Any, **keywords: Any) -> Any:
     """xarray declares the dtype of the input, but most of SciPy's methods return a wider one."""
@@ -314,7 +254,7 @@ def _count_windows(usual: Function, /, windows: Any, keep_attrs: Any) -> Any:
 @wraps("xarray:Variable.quantile", when=not policy.passes_for_dask)
 def _quantile(usual: Function, /, x: Any, q: Any, dim: Any = None, *args: Any, **more: Any) -> Any:
     """Unless Dask is installed, xarray wants the dimensions in one chunk."""
-    if _is_ours(x._data) and not module_available("dask", "2024.11.0"):
+    if _is_ours(x._data) and not module_available("dask"):
         if dim is None:
             dims = x.dims
         elif dim in x.dims:
@@ -406,13 +346,9 @@ def _rechunk(usual: Function, /, obj: Any, *args: Any, **keywords: Any) -> Any:
     return usual(*given.args, **given.kwargs)
 
 
-@wraps(
-    "xarray.namedarray.core:NamedArray.chunks",
-    "xarray.namedarray.core:NamedArray.chunksizes",
-    when=sys.version_info >= (3, 12),
-)
+@wraps("xarray.namedarray.core:NamedArray.chunks", "xarray.namedarray.core:NamedArray.chunksizes")
 def _chunks_of_quantity(usual: Function, /, x: Any) -> Any:
-    """Since Python 3.12, xarray's check misses the attribute `chunks` that a quantity forwards."""
+    """xarray's check misses the attribute `chunks` that a quantity forwards."""
     return usual(x._replace(data=x._data.magnitude) if is_lazy_quantity(x._data) else x)
 
 

@@ -10,7 +10,7 @@ from tessera._graph.compute import persist_now
 from tessera._graph.sources import Sources
 
 
-@wraps("rioxarray:open_rasterio", everywhere=True, optional=True)
+@wraps("rioxarray:open_rasterio", everywhere=True)
 def _open_raster(usual: Function, /, filename: Any, *args: Any, **keywords: Any) -> Any:
     """The engine would otherwise ask a server for the header only after GDAL has."""
     from xarray.namedarray.parallelcompat import guess_chunkmanager

@@ -15,6 +15,7 @@ from xarray import backends
 from xarray.backends.netCDF4_ import NETCDF4_PYTHON_LOCK
 
 import tessera.array  # noqa: F401 - before its modules
+from tessera._util import versions
 from tessera._util.warnings import warn
 from tessera.array._ops.io.entry import Entry, NativeDataset, is_lacking
 from tessera.array._ops.io.files import File, is_url, split_at_file
@@ -37,7 +38,7 @@ def _of_zarr(where: Any, group: str, options: dict[str, Any]) -> Any:
     if options.get("consolidated") is None:
         try:
             return _of_zarr(where, group, options | {"consolidated": True})
-        except KeyError, ValueError:  # of zarr-python 2 and 3
+        except ValueError:
             return _of_zarr(where, group, options | {"consolidated": False})
     return backends.ZarrStore.open_group(where, group=group or None, **options)
 
@@ -91,7 +92,7 @@ def _of_file(file: File, kind: str, group: str, options: dict[str, Any]) -> Any:
 def _opened(dataset: Any, kind: str, group: str, options: dict[str, Any]) -> Any:
     is_native = isinstance(dataset, NativeDataset)
     if kind.startswith("zarr"):
-        if not _is_installed("zarr"):
+        if not versions.is_usable("zarr"):
             return None
         return _of_zarr(dataset.zarr_store() if is_native else dataset.opened, group, options)
     if not is_native:
@@ -157,33 +158,11 @@ def of_gzip(location: Any) -> Any:
     return backends.ScipyDataStore(location) if is_compressed and os.path.isfile(location) else None
 
 
-def _members(peer: Any) -> Any:
-    """Return the arrays and groups of a Zarr peer by name. Recent releases of xarray keep them."""
-    if hasattr(peer, "members"):
-        return peer.members
-    return dict(peer.zarr_group.arrays()) | dict(peer.zarr_group.groups())
-
-
 def _zarr_names(peer: Any, of_arrays: bool) -> list[str]:
-    names = [name for name, node in _members(peer).items() if _is_array(node) == of_arrays]
+    names = [name for name, node in peer.members.items() if hasattr(node, "shape") == of_arrays]
     # Without consolidated metadata, zarr-python's order depends on the timing of its requests.
-    is_ordered = getattr(_metadata(peer.zarr_group), "consolidated_metadata", None) is not None
+    is_ordered = peer.zarr_group.metadata.consolidated_metadata is not None
     return names if is_ordered else sorted(names)
-
-
-def _is_array(node: Any) -> bool:
-    return hasattr(type(node), "shape")  # a group of zarr-python 2 has its members as attributes
-
-
-def _metadata(node: Any) -> Any:
-    """Return the metadata of an array or a group, or None with zarr-python 2."""
-    return node.metadata if hasattr(type(node), "metadata") else None
-
-
-def opens_children(peer: Any) -> bool:
-    """Whether `get_child_store` can be used. With zarr-python 2 it asks for the right to write."""
-    is_old_zarr = isinstance(peer, backends.ZarrStore) and _metadata(peer.zarr_group) is None
-    return hasattr(peer, "get_child_store") and not is_old_zarr
 
 
 def variable_names(peer: Any) -> list[str]:
@@ -200,12 +179,9 @@ def variable_of(peer: Any, name: str) -> Any:
     """Return an undecoded variable, or None for a Zarr array that xarray cannot describe."""
     if not isinstance(peer, backends.ZarrStore):
         return peer.open_store_variable(name, peer.ds.variables[name])
-    array = getattr(peer, "members", peer.zarr_group)[name]
-    names = getattr(_metadata(array), "dimension_names", array.attrs.get("_ARRAY_DIMENSIONS"))
-    is_named = (names is not None or getattr(_metadata(array), "zarr_format", 2) == 3) and (
+    array = peer.members[name]
+    names = getattr(array.metadata, "dimension_names", array.attrs.get("_ARRAY_DIMENSIONS"))
+    is_named = (names is not None or array.metadata.zarr_format == 3) and (
         len(names or ()) == array.ndim and all(names or ())
     )
-    try:
-        return peer.open_store_variable(name) if is_named else None
-    except NotImplementedError:  # older releases of xarray fail on a rectilinear grid
-        return None
+    return peer.open_store_variable(name) if is_named else None

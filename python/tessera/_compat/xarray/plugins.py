@@ -11,6 +11,9 @@ from collections.abc import Iterable, Mapping
 from typing import Any
 
 from xarray.backends import BackendEntrypoint
+from xarray.namedarray.parallelcompat import ChunkManagerEntrypoint
+
+from tessera._util import versions
 
 DECODING = (
     "mask_and_scale",
@@ -25,6 +28,7 @@ DECODING = (
 
 def _load(module: str, name: str) -> Any:
     """Import an object of this package, which starts Tessera."""
+    versions.require("xarray")
     importlib.import_module("tessera.array")
     try:
         return getattr(importlib.import_module(f"{__package__}.{module}"), name)
@@ -87,10 +91,8 @@ class TesseraBackend(BackendEntrypoint):  # type: ignore[misc]
 
 def _dormant_manager() -> type:
     """Return the class of a chunk manager that turns into the real one when it is first used."""
-    base: Any = sys.modules.get("xarray.core.parallelcompat")  # its place in old releases
-    base = base or importlib.import_module("xarray.namedarray.parallelcompat")
 
-    class DormantManager(base.ChunkManagerEntrypoint):  # type: ignore[misc]
+    class DormantManager(ChunkManagerEntrypoint):  # type: ignore[misc]
         def __init__(self) -> None:
             pass
 

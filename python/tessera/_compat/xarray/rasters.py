@@ -5,7 +5,6 @@ GDAL supplies all metadata, including that of sidecar files, and the engine supp
 pixels. Masks and scales become operations, which are first compared with rioxarray's on a sample.
 """
 
-import inspect
 import os
 import threading
 from functools import partial
@@ -71,16 +70,12 @@ class _Decoding(NamedTuple):
                 file.write(values)
                 if self.packing is not None:
                     file.scales, file.offsets = self.packing[:1], self.packing[1:]
-            # Newer releases of rioxarray no longer have these parameters.
-            known = inspect.signature(wrapper).parameters
-            older = {key: x for key, x in (("name", ""), ("unsigned", None)) if key in known}
             with memory.open() as file:
                 data = wrapper(
                     manager=SimpleNamespace(acquire=lambda **_: file),
                     lock=threading.Lock(),
                     masked=self.nodata is not None or self.decoded != self.stored,
                     mask_and_scale=self.packing is not None,
-                    **older,
                 )
                 read = data[indexing.BasicIndexer((slice(None),) * 3)]
         return probes.are_identical(self.apply(values), np.asarray(read))

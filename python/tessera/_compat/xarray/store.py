@@ -17,7 +17,6 @@ from xarray.backends import AbstractDataStore, BackendArray, StoreBackendEntrypo
 from xarray.coding.strings import create_vlen_dtype
 from xarray.core import indexing
 
-from tessera._compat.releases import internal
 from tessera._compat.xarray import peers
 from tessera._compat.xarray.backend import QUIET_BYTES, _Stored
 from tessera._compat.xarray.writers.sources import watch
@@ -28,7 +27,6 @@ from tessera.array._ops.io.fallback import attributes_of
 from tessera.array._ops.io.files import File, is_url, split_at_file, text_of
 from tessera.array._ops.io.open import open_store
 
-PREFERS_SHARDS = internal("xarray.namedarray.utils:module_available")("xarray", "2026.12")
 NO_FILTERS = dict.fromkeys(("szip", "zstd", "bzip2", "blosc"), False)
 
 _opening = threading.RLock()  # the netCDF library is not thread-safe
@@ -95,7 +93,7 @@ def _encoding(entry: Entry, names: list[str], dtype: Any, source: str | None) ->
     """Return the encoding that xarray's engine for Zarr or NetCDF gives such a variable."""
     encoding: dict[str, Any] = {}
     if entry.chunks or entry.format.startswith("zarr"):
-        preferred = (entry.shards if PREFERS_SHARDS else None) or entry.chunks or ()
+        preferred = entry.shards or entry.chunks or ()
         encoding["preferred_chunks"] = dict(zip(names, preferred, strict=True))
     if entry.format.startswith("zarr"):
         fill = {"fill_value": entry.fill_value} if entry.format == "zarr3" else {}
@@ -119,7 +117,7 @@ class _Group(AbstractDataStore):  # type: ignore[misc]
         self.unlimited: set[str] = set()
 
     def _peer(self, parent: Any) -> Any:
-        if peers.opens_children(parent):
+        if hasattr(parent, "get_child_store"):
             return parent.get_child_store(self.entry.name.rpartition("/")[2])
         peer = peers.peer_of(self.entry, self.opening.describe, self.opening.options)
         if peer is None:

@@ -17,7 +17,7 @@ import tessera.array  # noqa: F401 - before its modules
 from tessera._compat.xarray.internals.engines import FileVariable, file_variable, zarr_array
 from tessera._compat.xarray.internals.layers import backend_of
 from tessera._util.file_version import restored, version_of
-from tessera._util.locations import plain_directory, store_locations
+from tessera._util.locations import plain_directory
 from tessera.array._ops.io.entry import Entry
 from tessera.array._ops.io.readers.zarr_arrays import ARRAY_DOCUMENTS
 
@@ -77,7 +77,7 @@ def _runs_within(edges: Any, length: int) -> Any:
 
 
 def _of_zarr(array: Any, opened_shape: tuple[int, ...]) -> Description:
-    fields = array.metadata.to_dict() if hasattr(array, "metadata") else array._meta
+    fields = array.metadata.to_dict()
     layout = {name: x for name, x in fields.items() if name not in ("shape", "attributes")}
     for name, default in ("dimension_separator", "."), ("filters", None):  # writers may omit them
         layout[name] = layout.get(name) or default
@@ -91,18 +91,15 @@ class ZarrCheck:
 
     def __init__(self, array: Any, path: str) -> None:
         self.path, self.then = path, _of_zarr(array, array.shape)
-        self.format = getattr(getattr(array, "metadata", None), "zarr_format", 2)
-        # zarr-python 2 can keep the metadata in another store than the chunks.
-        self.has_documents = path in store_locations(array.store, array.path)
+        self.format = array.metadata.zarr_format
         self.accepted: object = None
 
     def _is_unchanged(self, states: list[Any]) -> bool:
-        if not self.has_documents or not any(states):  # it may have only consolidated metadata
-            return os.path.isdir(self.path) or not self.has_documents
-        zarr = import_module("zarr")
-        options = {} if zarr.__version__.startswith("2.") else {"zarr_format": self.format}
+        if not any(states):  # it may have only consolidated metadata
+            return os.path.isdir(self.path)
         try:
-            now = _of_zarr(zarr.open_array(self.path, mode="r", **options), self.then[0])
+            stored = import_module("zarr").open_array(self.path, mode="r", zarr_format=self.format)
+            now = _of_zarr(stored, self.then[0])
         except FileNotFoundError, KeyError, ValueError:  # it is no array of that format
             return False
         return _still_holds(self.then, now)

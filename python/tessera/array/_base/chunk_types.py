@@ -233,8 +233,7 @@ def concatenated(parts: Sequence[Any], axis: int) -> Any:
     masked: Any = [x for x in parts if isinstance(x, np.ma.MaskedArray)]
     if not masked:
         return _in_order_of(parts, np.concatenate(_with_whole_times(parts), axis))
-    concatenate: Any = np.ma.concatenate  # which has no annotations before NumPy 2.5
-    made = concatenate(parts, axis)
+    made = np.ma.concatenate(parts, axis)
     if made.dtype == masked[0].dtype and len({repr(x.fill_value) for x in masked}) == 1:
         made.fill_value = masked[0].fill_value
     return made.harden_mask() if all(x.hardmask for x in masked) else made

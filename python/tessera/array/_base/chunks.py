@@ -69,7 +69,7 @@ def axes_in(axes: Any, ndim: int, what: str) -> tuple[int, ...]:
     given = shape_of(axes)
     for axis in given:
         if not -ndim <= axis < ndim:
-            raise getattr(np, "exceptions", np).AxisError(axis, ndim, what)
+            raise np.exceptions.AxisError(axis, ndim, what)
     found = tuple(axis % ndim for axis in given)
     if len(set(found)) < len(found):
         raise ValueError(f"{what}: an axis is named twice in {given}")

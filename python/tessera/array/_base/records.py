@@ -18,7 +18,7 @@ from typing import Any, NamedTuple
 from tessera._serialize.identity import unique_key
 from tessera._util import shared_files
 from tessera._util.file_version import version_of
-from tessera._util.locations import PLAIN_STORES, store_locations
+from tessera._util.locations import store_locations
 
 VERSION = 1
 UNFINISHED, FINISHED = ".tessera-unfinished", ".tessera-finished"
@@ -149,7 +149,7 @@ class Objects:
 
 
 class InStore(Objects):
-    """The objects below a path in a store of zarr-python 3. They have neither times nor locks."""
+    """The objects below a path in a store of zarr-python. They have neither times nor locks."""
 
     def __init__(self, store: Any, path: str, location: str) -> None:
         super().__init__(location)
@@ -224,11 +224,9 @@ def objects_in(store: Any, path: str) -> Objects | None:
         return None if inner is None else InStore(store, path, inner.root)
     if not kind.__module__.startswith(("zarr.", "tessera.")):
         return None
-    if kind.__name__ in PLAIN_STORES:
+    if kind.__name__ == "LocalStore":
         return Objects(store_locations(store, path)[0])
     if kind.__name__ not in ("FsspecStore", "UrlStore", "ObjectStore", "MemoryStore"):
-        return None
-    if not hasattr(store, "list_dir"):  # it is of zarr-python 2
         return None
     location, *others = store_locations(store, path)
     if hasattr(store, "fs"):

@@ -33,9 +33,7 @@ def _numbers(unit: Any, size: int, key: Any) -> range:
 
 
 def _folder_of(array: Any, place: tuple[int, ...]) -> str:
-    if hasattr(array, "metadata"):
-        return str(os.path.dirname(array.metadata.encode_chunk_key(place)))
-    return str(os.path.dirname(array._chunk_key(place).removeprefix(array._key_prefix)))
+    return str(os.path.dirname(array.metadata.encode_chunk_key(place)))
 
 
 def _folders(array: Any, key: Sequence[Any]) -> Iterator[str]:

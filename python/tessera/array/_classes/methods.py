@@ -4,7 +4,6 @@
 from __future__ import annotations
 
 import functools
-import importlib
 import os
 from typing import TYPE_CHECKING, Any
 
@@ -19,7 +18,7 @@ from tessera._graph.layout.parts import in_parts
 from tessera._graph.plan import computed_directly, elements, explained, persisted_directly
 from tessera._graph.scheduling import Scheduling, scheduling_of
 from tessera._serialize.tokens import given_name, with_name
-from tessera._util import policy
+from tessera._util import policy, versions
 from tessera.array._base.adapt import become, has_mask
 from tessera.array._base.dtypes import dtype_of, has_native_order
 from tessera.array._base.encoded import cast
@@ -472,6 +471,6 @@ def to_dask_dataframe(self: Array, columns: Any = None, index: Any = None, meta:
     """
     from tessera.array._grid.dask_arrays import to_dask, warn_of_shared_work
 
-    frames = importlib.import_module("dask.dataframe")
+    frames = versions.supported("dask.dataframe")
     warn_of_shared_work("to_dask_dataframe", self)
     return frames.from_dask_array(to_dask(self), columns, index, meta)

@@ -132,10 +132,7 @@ def _reordered(function: Callable[..., Any], own: Callable[..., Any]) -> tuple[i
 
     The second result has NumPy's names from that position on.
     """
-    try:
-        theirs, ours = (list(inspect.signature(x).parameters) for x in (function, own))
-    except ValueError:  # an older NumPy has no signatures for its functions in C
-        return 0, []
+    theirs, ours = (list(inspect.signature(x).parameters) for x in (function, own))
     moved = (i for i, name in enumerate(theirs) if name in ours and ours.index(name) != i)
     first = next(moved, len(theirs))
     return first, theirs[first:]

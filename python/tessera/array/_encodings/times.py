@@ -90,7 +90,7 @@ def elementwise(name: str, *operands: Any) -> Any:
     are_times = [kind.kind in "mM" for kind in kinds]
     if not any(are_times):
         return FUNCTIONS[name](*counts)
-    if name == "sign" and result.kind == "f":  # since NumPy 2.5
+    if name == "sign":
         return where(counts[0] == NAT, math.nan, FUNCTIONS[name](*counts))
     if all(are_times):
         return encoded(OF_TIMES[name](*counts), result)

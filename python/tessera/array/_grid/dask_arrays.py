@@ -5,7 +5,6 @@ Each task of such a Dask array stands for one of our chunks. If the graph comes 
 Tessera runs it in one compute with its inputs. In Dask mode, both classes are the same.
 """
 
-import importlib
 import importlib.util
 import operator
 from collections.abc import Callable
@@ -18,6 +17,7 @@ from tessera import _core
 from tessera._graph.explicit import Lazy
 from tessera._runtime.limits import check_chunk_objects
 from tessera._serialize.identity import expression_key
+from tessera._util import versions
 from tessera._util.nested import mapped
 from tessera._util.warnings import warn
 from tessera.array._base.catalog import traits_of
@@ -34,7 +34,7 @@ def has_dask() -> bool:
 
 
 def _dask_class() -> Any:
-    return importlib.import_module("dask.array").Array
+    return versions.supported("dask.array").Array
 
 
 def borrowed_method(x: Any, name: str) -> Any:
@@ -85,5 +85,5 @@ def function_for_foreign_chunks(name: str) -> Callable[..., Any] | None:
     """Return Dask's function `name`, adapted to our arrays, or None if it cannot be used."""
     if traits_of(name).grids is not Grids.DELEGATED or not has_dask():
         return None
-    function = operator.attrgetter(name)(importlib.import_module("dask.array"))
+    function = operator.attrgetter(name)(versions.supported("dask.array"))
     return partial(call_with_dask_arrays, function)

@@ -314,7 +314,6 @@ def expanded(x: Any, inspect: Inspect, ask_cluster: Callable[[], str]) -> Sequen
     setting, handle = _setting(), site.parts.handle
     try:
         require(setting, f"runs while the setting {SETTING} is off")
-        require(not np.__version__.startswith("1."), "runs with NumPy 1, whose dtypes differ")
         _check_warnings()
         guards, decision = site.decision(must_pay=setting not in ("always", "check"))
         is_too_costly = isinstance(decision, Refusal) and decision.is_too_costly

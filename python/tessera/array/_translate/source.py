@@ -25,8 +25,8 @@ Function = ast.FunctionDef | ast.Lambda
 
 PARENTHESES_MAX = 4  # that may close after the last instruction of a lambda
 # These depend on the code around a function, and not on its meaning.
-IGNORED = {"EXTENDED_ARG", "NOP", "NOT_TAKEN", "PRECALL", "PUSH_NULL"}
-RENAMED = {"LOAD_METHOD": "LOAD_ATTR", "LOAD_FAST_BORROW": "LOAD_FAST"}
+IGNORED = {"EXTENDED_ARG", "NOP", "NOT_TAKEN", "PUSH_NULL"}
+RENAMED = {"LOAD_FAST_BORROW": "LOAD_FAST"}
 FLAGS = inspect.CO_VARARGS | inspect.CO_VARKEYWORDS | inspect.CO_GENERATOR | inspect.CO_COROUTINE
 
 

@@ -11,8 +11,7 @@ import tessera.array as da
 from places import Source
 from tessera import delayed
 
-HAS_VERSIONS = np.lib.NumpyVersion(np.__version__) >= "2.1.0"
-DTYPES = "bhilBHILefdFD" + "?" * HAS_VERSIONS
+DTYPES = "bhilBHILefdFD?"
 KEYS = [np.s_[...], np.s_[1:, ::-2], np.s_[:, None, 2], np.s_[1, 2, 3, ...], np.s_[:, :0]]
 
 
@@ -96,8 +95,7 @@ def test_an_export_does_not_share_the_memory_of_its_source():
     data = np.arange(100_000)
     for x in (da.from_array(data), da.from_delayed(delayed(lambda: data)(), data.shape, int)):
         assert not np.shares_memory(np.from_dlpack(x), data)
-        if HAS_VERSIONS:
-            assert not np.from_dlpack(x, copy=False).flags.writeable
+        assert not np.from_dlpack(x, copy=False).flags.writeable
 
 
 @pytest.mark.parametrize("consumer", [Legacy, lambda capsule: np.from_dlpack(Legacy(capsule))])

@@ -62,7 +62,6 @@ def outcome(function, *args):
         return next(kind for kind in ERRORS if isinstance(error, kind))
 
 
-@pytest.mark.skipif(np.__version__ < "2.3", reason="earlier releases treat scalars differently")
 @pytest.mark.parametrize("name", CASES)
 def test_scalars_are_treated_as_in_numpy(name):
     function, scalars = CASES[name]

@@ -14,7 +14,6 @@ from test_translation import by_chunks, check, is_translated, remarks
 
 pytestmark = [
     pytest.mark.filterwarnings("ignore::RuntimeWarning"),
-    pytest.mark.skipif(not hasattr(stats, "spearmanrho"), reason="needs SciPy 1.17"),
 ]
 
 TIMES = np.arange(16.0)

@@ -2,7 +2,7 @@
 """Dask's protocols for collections, schedulers and callbacks.
 
 The file imports only Dask. It runs on Dask itself, which shows that the expectations are Dask's,
-and under `python -m tessera`, with the oldest and the newest supported release.
+and under `python -m tessera`.
 """
 
 import inspect
@@ -217,14 +217,15 @@ def test_the_graph_of_a_delayed_value_has_the_layers_of_the_inputs():
     assert x.dask.dependencies[x.name] == {second.key} and first.key in x.dask.layers
 
 
-@pytest.mark.parametrize("zarr_format", [2, 3] if zarr.__version__ >= "3" else [2])
+@pytest.mark.parametrize("zarr_format", [2, 3])
 def test_a_graph_names_the_zarr_array_that_it_reads(tmp_path, zarr_format):
     path = str(tmp_path.resolve() / "a.zarr")
-    options = {"zarr_format": zarr_format} if zarr.__version__ >= "3" else {}
-    zarr.open_array(path, mode="w", shape=(4,), chunks=(2,), dtype="i4", **options)[:] = 7
+    zarr.open_array(path, mode="w", shape=(4,), chunks=(2,), dtype="i4", zarr_format=zarr_format)[
+        :
+    ] = 7
     graph = (da.from_zarr(path) + 1).dask
     (found,) = (x for key, x in graph.items() if str(key).startswith("original-from-zarr"))
-    assert str(getattr(found.store, "root", None) or found.store.path) == path
+    assert str(found.store.root) == path
 
 
 def test_positional_arguments_are_in_the_order_of_dask():

@@ -7,9 +7,6 @@ import numpy as np
 import pytest
 from c_library import DTYPES, Chunks, LibraryError, Session, Shape, call
 
-pytestmark = pytest.mark.skipif(
-    np.lib.NumpyVersion(np.__version__) < "2.3.0", reason="NumPy 2.3 changed its format"
-)
 TYPES = ["?", "i1", "i2", "i4", "i8", "u1", "u2", "u4", "u8", "f2", "f4", "f8", "c8", "c16"]
 SHAPES = [(), (), (), (1,), (3,), (40,), (0,), (2, 0), (3, 4), (2, 30), (2, 3, 2), (1000,), (1001,)]
 SHAPES += [(7, 150), (200, 6), (11, 2, 9, 7), (1, 1, 1, 1, 1, 1, 12)]

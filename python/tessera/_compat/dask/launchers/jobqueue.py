@@ -84,7 +84,7 @@ async def _remove_keys(usual: Function, self: Any) -> None:
             self._remove_workdir()
 
 
-@wraps("dask_jobqueue.slurm:SLURMRunner.get_scheduler_address", optional=True)
+@wraps("dask_jobqueue.slurm:SLURMRunner.get_scheduler_address")
 async def _note_file(usual: Function, self: Any) -> Any:
     keys.own[address := await usual(self)] = os.path.abspath(self.scheduler_file)
     return address

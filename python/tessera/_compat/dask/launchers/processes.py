@@ -61,7 +61,7 @@ async def _remove_keys(usual: Function, self: Any) -> None:
         self._keys.cleanup()
 
 
-@wraps("distributed.deploy.old_ssh:SSHCluster.__init__", optional=True)
+@wraps("distributed.deploy.old_ssh:SSHCluster.__init__")
 def _refuse(usual: Function, *args: Any, **options: Any) -> NoReturn:
     raise NotImplementedError(
         "`dask ssh` and the old arguments of SSHCluster are not supported; use SSHCluster(hosts)"

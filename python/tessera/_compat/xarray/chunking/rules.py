@@ -8,7 +8,6 @@ from typing import Any
 from xarray.core.options import OPTIONS
 
 import tessera.array  # noqa: F401 - before its modules
-from tessera._compat.releases import internal
 from tessera._graph.layout.parts import build_parts, follows_dask, in_parts, with_chunks
 from tessera._runtime.chunk_sizes import total
 from tessera.array._base.auto_chunks import Axis
@@ -27,10 +26,8 @@ from tessera.array._chunking.windows import window_chunks, with_whole_axes
 
 # Dask divides chunks by the length of the window, which would give a store millions of tiny files.
 GROWTH_MAX, CHUNK_BYTES_MIN = 8, 2**18
-# The reductions that copy their windows. Before 2026.12, xarray made room for such a copy in all.
+# The reductions that copy their windows.
 COPYING = ("argmax", "argmin", "median", "std", "var")
-
-module_available = internal("xarray.namedarray.utils:module_available")
 
 
 def fitted(call: Call, made: Any) -> Sequence[Axis]:
@@ -60,7 +57,7 @@ def rolled(windows: Any, name: str, call: Call, made: Any) -> Sequence[Axis] | N
     for axis, size, is_centered in zip(axes, windows.window, windows.center, strict=True):
         before = size // 2 if is_centered else size - 1
         chunks[axis] = padded_axis(chunks[axis], before, size - 1 - before)
-    keeps_size = name in COPYING or not module_available("xarray", "2026.12")
+    keeps_size = name in COPYING
     found, given = window_chunks(chunks, windows.window, axes, keeps_size), chunks_of(call[0])
     return given if _are_splinters(found, given, made.nbytes) else found
 

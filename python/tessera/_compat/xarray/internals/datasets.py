@@ -2,12 +2,10 @@
 """The private steps by which xarray opens a dataset. Their callers compare the result with xarray's."""
 
 import functools
-import inspect
 from collections.abc import Mapping
 from typing import Any
 
 import numpy as np
-import xarray
 
 from tessera._compat import releases
 
@@ -18,8 +16,7 @@ GET_CHUNKS = "xarray.namedarray.utils:_get_chunk"
 @functools.cache
 def can_be_modelled() -> bool:
     """Whether this release of xarray has what the other functions here need."""
-    has_option = "create_default_indexes" in inspect.signature(xarray.open_dataset).parameters
-    return has_option and releases.has(FIND_PATHS) and releases.has(GET_CHUNKS)
+    return releases.has(FIND_PATHS) and releases.has(GET_CHUNKS)
 
 
 def absolute_paths(paths: Any) -> list[Any]:

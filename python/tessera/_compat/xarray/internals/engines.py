@@ -33,7 +33,7 @@ def _read_all(data: Any) -> Any:
 
 
 def close_store(store: Any) -> None:
-    """Before 2026, xarray closes a NetCDF-4 file without the lock that its C library needs."""
+    """xarray may close a NetCDF-4 file without the lock that its C library needs."""
     if hasattr(store, "autoclose") and hasattr(store, "lock") and _can_skip_lock(store):
         with store.lock:
             store.close(needs_lock=False)

@@ -37,7 +37,6 @@ class DatasetModel:
 
     def __init__(self, request: Request, files: Sequence[int]) -> None:
         self.files, self._headers = files, request.headers
-        self._is_preprocessed = request.is_preprocessed
         with request.open_plain(files[0]) as first:
             self._attributes = Attributes(self._group(files[0]), first.attrs)
             self.variables = {
@@ -66,9 +65,6 @@ class DatasetModel:
         values = self.variables[name].values(index)
         if (key := (name, id(values))) not in self._indexes:
             self._indexes[key] = indexed(name, values)
-        # Before pandas 3, a program can change the labels of one file in place.
-        if self._is_preprocessed and self._indexes[key][1].values.flags.writeable:
-            return indexed(name, values.copy())
         return self._indexes[key]
 
     def dataset(self, index: int) -> Any:

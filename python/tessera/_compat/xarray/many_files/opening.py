@@ -65,8 +65,7 @@ class _Opening:
         require(len(self._paths) >= FILES_MIN, f"there are fewer than {FILES_MIN} files")
         options = {"engine": self._given.get("engine"), "chunks": self._given.get("chunks") or {}}
         options |= self._given.get("kwargs", {})
-        is_preprocessed = self._given.get("preprocess") is not None
-        request = Request(self._paths, options, self._holder, is_preprocessed=is_preprocessed)
+        request = Request(self._paths, options, self._holder)
         kinds, files = Kinds(), defaultdict[Hashable, list[int]](list)
         for index, group in enumerate(request.headers.groups):
             files[kinds.of_file(group, request.headers.members[index])].append(index)

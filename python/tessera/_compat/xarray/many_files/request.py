@@ -21,10 +21,8 @@ def _opened(path: str, options: dict[str, Any]) -> Any:
 class Request:
     """`options` are those that xarray passes to `open_dataset` for each of the local `paths`."""
 
-    def __init__(
-        self, paths: list[str], options: dict[str, Any], holder: Holder, *, is_preprocessed: bool
-    ) -> None:
-        self.holder, self.is_preprocessed = holder, is_preprocessed
+    def __init__(self, paths: list[str], options: dict[str, Any], holder: Holder) -> None:
+        self.holder = holder
         self._anchor = anchor_of(holder)
         self.options, self.chunks = options, options["chunks"]
         group = (options | (options.get("backend_kwargs") or {})).get("group")

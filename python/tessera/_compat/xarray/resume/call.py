@@ -405,7 +405,7 @@ class Call:
         self._needs_record = False
 
     def _write_of(self, x: Any, target: Any, region: Any) -> Any:
-        if hasattr(target, "config") and zarr_region.can_encode(x, target):
+        if zarr_region.can_encode(x, target):
             # Without a fill value, other readers could not tell what a missing chunk holds.
             keeps_fill = target.config.write_empty_chunks or target.fill_value is None
             where = self._root, target.path, self._options, tuple(region or ())

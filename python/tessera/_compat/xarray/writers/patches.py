@@ -13,7 +13,7 @@ import xarray
 from xarray.namedarray.pycompat import is_chunked_array
 
 from tessera._compat.patches import Function, with_module, wraps
-from tessera._compat.releases import has, internal
+from tessera._compat.releases import internal
 from tessera._compat.xarray.internals.engines import close_store
 from tessera._compat.xarray.internals.managers import (
     closing_once,
@@ -29,6 +29,7 @@ from tessera._compat.xarray.writers.zarr_write import ZarrDatasetWrite
 from tessera._graph.collections import lazy_variables
 from tessera._graph.delayed import Delayed
 from tessera._graph.snapshots import Captured
+from tessera._util import versions
 from tessera.array._base.record_warnings import report_group
 from tessera.array._base.records import objects_in
 from tessera.array._ops.io.unfinished import UnfinishedFile
@@ -45,7 +46,7 @@ def _close(writes: Any, store: Any) -> None:
 vars(_close)["_needs_this_process"] = True  # which has the open file, even if no variable is lazy
 
 
-@wraps(f"{WRITERS}:delayed_close_after_writes", everywhere=True, optional=True)
+@wraps(f"{WRITERS}:delayed_close_after_writes", everywhere=True)
 def _close_after_writes(usual: Function, /, writes: Any, store: Any) -> Any:
     """xarray needs Dask for `compute=False`, and Dask would run each write as a plan of its own."""
     if not isinstance(writes, Delayed) and (writes is not None or module_available("dask")):
@@ -55,24 +56,11 @@ def _close_after_writes(usual: Function, /, writes: Any, store: Any) -> Any:
     return Delayed(_close, writes, Captured(store, by_reference=True))
 
 
-def _delayed(value: Any) -> Any:
-    """`dask.delayed` for the writers, which pass a list of writes or the function that closes one."""
-
-    def close_by_dask(writes: Any, store: Any) -> Any:
-        return importlib.import_module("dask").delayed(value)(writes, store)
-
-    if callable(value):
-        return functools.partial(_close_after_writes, close_by_dask)
+def _delayed(writes: list[Any]) -> Any:
+    """`dask.delayed` for `save_mfdataset`."""
     if module_available("dask"):
-        return importlib.import_module("dask").delayed(value)
-    return Delayed(list, value)
-
-
-def _deferring(writer: Function) -> Function:
-    return with_module(writer, "dask", types.SimpleNamespace(delayed=_delayed))
-
-
-CLOSES_APART = has(f"{WRITERS}:delayed_close_after_writes")  # or else each writer imports Dask
+        return importlib.import_module("dask").delayed(writes)
+    return Delayed(list, writes)
 
 
 @wraps(
@@ -83,9 +71,11 @@ CLOSES_APART = has(f"{WRITERS}:delayed_close_after_writes")  # or else each writ
 def _write(usual: Function, /, *args: Any, **keywords: Any) -> Any:
     given = inspect.signature(usual).bind(*args, **keywords).arguments
     is_zarr, outer = usual.__name__.endswith("to_zarr"), _zarr_write()
-    if not CLOSES_APART and not given.get("compute", True) and _may_defer(args[0]):
-        usual = _deferring(usual)
-    # `save_mfdataset` makes such a call for each file, and older releases for each node of a tree.
+    if is_zarr and not versions.is_usable("zarr"):
+        if lazy_variables(args[0]):
+            versions.require("zarr")
+        return usual(*args, **keywords)
+    # `save_mfdataset` makes such a call for each file.
     if given.get("multifile") or (is_zarr and outer is not None and outer.resumable is not None):
         return usual(*args, **keywords)
     if not is_zarr and given.keys().isdisjoint(("path_or_file", "filepath")):
@@ -176,5 +166,5 @@ def _save_files(usual: Function, /, datasets: Any, *args: Any, **keywords: Any) 
     if not are_lists or not all(isinstance(one, xarray.Dataset) for one in datasets):
         return usual(datasets, *args, **keywords)  # which raises
     if not given.get("compute", True) and _may_defer(*datasets):
-        usual = _deferring(usual)
+        usual = with_module(usual, "dask", types.SimpleNamespace(delayed=_delayed))
     return NetcdfDatasetWrite(given).run(usual, given | more)

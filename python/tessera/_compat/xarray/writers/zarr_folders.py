@@ -7,7 +7,6 @@ zarr-python would remove the files of an overwritten group in any order, and a r
 import contextlib
 import functools
 import os
-import re
 import shutil
 from collections.abc import Mapping
 from importlib import import_module
@@ -17,7 +16,6 @@ import tessera.array  # noqa: F401 - before its modules
 from tessera import _core
 from tessera._util.locations import store_locations
 from tessera.array._base.records import DOCUMENTS, UNFINISHED, InStore, Objects, objects_in
-from tessera.array._ops.io import zarr2
 from tessera.array._ops.io.unfinished import Unfinished
 
 REQUEST_SECONDS_MAX = 30
@@ -28,10 +26,6 @@ def _objects_of(store: Any, group: str, options: Mapping[str, Any]) -> Objects |
     """Return the folder that zarr-python is going to open, if that is certain."""
     if store is None or "\\" in group or {".", ".."} & {*group.split("/")}:
         return None
-    if zarr2.is_installed():
-        store = os.fspath(store) if isinstance(store, os.PathLike) else store
-        is_other = isinstance(store, str) and (re.search(r"://|::|\.zip$|^$", store) is not None)
-        return None if is_other or options.get("storage_options") else objects_in(store, group)
     if hasattr(store, "list_dir"):
         return objects_in(store, group)
     make = import_module("zarr.storage._common").make_store_path
@@ -44,8 +38,6 @@ def _objects_of(store: Any, group: str, options: Mapping[str, Any]) -> Objects |
 
 def wait_for_requests() -> None:
     """If one of several requests fails, zarr-python raises while the others are still running."""
-    if zarr2.is_installed():
-        return
     asyncio = import_module("asyncio")
 
     async def wait() -> None:

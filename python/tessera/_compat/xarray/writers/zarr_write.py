@@ -38,7 +38,7 @@ LOADED_BYTES_MAX = threshold(2**26)
 
 
 def _stored_sizes(array: Any) -> dict[str, int]:
-    names = getattr(getattr(array, "metadata", None), "dimension_names", None)
+    names = getattr(array.metadata, "dimension_names", None)
     return dict(zip(names or array.attrs.get("_ARRAY_DIMENSIONS", ()), array.shape, strict=False))
 
 
@@ -58,9 +58,9 @@ class _Group:
 
     def __init__(self, store: Any, variables: Mapping[str, Any], is_new: bool) -> None:
         self.node, self.is_new = store.zarr_group, is_new
-        self.members = set(store.members if hasattr(store, "members") else self.node)
+        self.members = set(store.members)
         self._attrs, self._is_region = dict(self.node.attrs), store._write_region is not None
-        arrays = dict(store.arrays() if hasattr(store, "arrays") else self.node.arrays())
+        arrays = dict(store.arrays())
         self._added = [name for name in variables if name not in self.members]
         self._lengthened: dict[str, tuple[tuple[int, ...], int]] = {}  # old shapes, added lengths
         self.boxes: dict[str, Box] = {}
@@ -251,9 +251,8 @@ class ZarrDatasetWrite(DatasetWrite):
     def _consolidate(self) -> None:
         if self._consolidates:
             node = self._groups[0].node
-            version = getattr(getattr(node, "metadata", None), "zarr_format", None)
-            options = {} if version is None else {"zarr_format": version}
-            import_module("zarr").consolidate_metadata(node.store, **options)
+            zarr_format = node.metadata.zarr_format
+            import_module("zarr").consolidate_metadata(node.store, zarr_format=zarr_format)
 
     def _remove_additions(self, groups: Sequence[_Group]) -> None:
         for group in groups:

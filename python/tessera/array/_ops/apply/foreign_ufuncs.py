@@ -15,7 +15,7 @@ from tessera.array._ops.convert import WEAK, asarray
 from tessera.array._ops.elementwise.special import ROUTINES, apply_special
 from tessera.array._ops.elementwise.table import FUNCTIONS, assigned_to_out
 
-NUMPY_UFUNCS = "numpy.core.umath" if np.__version__.startswith("1.") else "numpy._core.umath"
+NUMPY_UFUNCS = "numpy._core.umath"
 
 
 def _is_from(module: str, ufunc: np.ufunc) -> bool:

@@ -22,7 +22,7 @@ from tessera._graph.compute import compute
 from tessera._graph.retries import count_for, retried
 from tessera._graph.sources import unwrapped
 from tessera._runtime.chunk_sizes import closed_form
-from tessera._util import policy
+from tessera._util import policy, versions
 from tessera._util.gate import Gate
 from tessera._util.locations import is_zarr_array
 from tessera._util.thresholds import threshold
@@ -110,6 +110,7 @@ class Destination:
             raise TypeError(f"store: a {type(target).__name__} cannot be a target")
         if isinstance(target, np.ndarray) and not target.flags.writeable:
             raise ValueError("store: the target is read-only")
+        versions.require_library_of(target)
         self.parts, self.target = _parts(source, target), target
         self.lock, self.given_lock = (
             lock,

@@ -135,10 +135,6 @@ class NativeDataset:
         if os.path.isdir(self.location):
             return self.location
         library("zarr", "this Zarr dtype or codec")
-        from tessera.array._ops.io import zarr2
-
-        if zarr2.is_installed():
-            return zarr2.native_store(self)
         from tessera.array._ops.io.zarr_stores import NativeStore
 
         return NativeStore(self)

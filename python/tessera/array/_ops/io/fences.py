@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: Apache-2.0
-"""Keeps the Python tasks of a write that has ended from changing an array of zarr-python 3.
+"""Keeps the Python tasks of a write that has ended from changing an array of zarr-python.
 
 The chunks of an array in a directory pass through a fence (engine/storage/backend/fence.h), as those
 of the engine do. Other stores have only the marker, which a task looks for before it writes.
@@ -35,8 +35,7 @@ class Fence:
 
         old = target._async_array
         place = type(old.store_path)(FencedStore(str(plain_directory(target)), self._number))
-        config = getattr(old, "config", None) or old._config
-        return type(target)(type(old)(old.metadata, place, config))
+        return type(target)(type(old)(old.metadata, place, old.config))
 
     def close(self) -> None:
         _core.fence_set(self._directory, self._number, False)

@@ -10,7 +10,7 @@ from collections.abc import Iterator, Mapping
 from typing import Any
 
 from tessera._serialize.secrets import StorageOptions, without_secrets
-from tessera._util import shared_files
+from tessera._util import shared_files, versions
 from tessera._util.file_version import version_of
 from tessera._util.warnings import warn
 from tessera.array._ops.io.storage_options import is_native, reach_workers, with_configuration
@@ -26,7 +26,7 @@ INSIDE_OF_FILE = re.compile(r"(.+?://.+?/.*\.(?:nc[34]?|cdf|h5|he5|hdf5?|mat))/(
 def library(name: str, purpose: str) -> Any:
     """Import an optional package."""
     try:
-        return importlib.import_module(name)
+        return versions.supported(name)
     except ImportError as error:
         raise ImportError(f"{purpose} needs the package {name.partition('.')[0]}") from error
 

@@ -154,7 +154,7 @@ def _files_of(value: Any) -> list[str]:
 
 
 def _of_zarr(array: Any) -> Contents:
-    metadata = array.metadata.to_dict() if hasattr(array, "metadata") else array._meta
+    metadata = array.metadata.to_dict()
     if hasattr(getattr(array.store, "fs", None), "_find"):
         return Contents(_remote_state(array.store, array.path), [metadata])
     return Contents([(x, _state_of(x)) for x in file_locations(array)], [metadata])

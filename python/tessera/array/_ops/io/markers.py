@@ -6,7 +6,6 @@ change it and add a second one, and the client must then read both. A copy of a 
 memory, caches objects or an index, or keeps its changes for a later commit fails one of these steps.
 """
 
-import contextlib
 import io
 import os
 import time
@@ -24,7 +23,7 @@ TRUST_SECONDS = 1  # for which a worker that has found the marker does not look 
 
 
 class Marker:
-    """A temporary object in the store of an array of zarr-python 2 or 3."""
+    """A temporary object in the store of an array of zarr-python."""
 
     _found_at: float | None = None
 
@@ -40,11 +39,6 @@ class Marker:
     def _key(self) -> str:
         return f"{self.array.path}/{self.name}".lstrip("/")
 
-    @property
-    def _mapping(self) -> Any:
-        """The store of zarr-python 2, or None for an array of version 3."""
-        return getattr(self.array, "chunk_store", None)
-
     def _call(self, method: str, *args: Any) -> Any:
         request = getattr(self.array.store, method)(self._key, *args)
         return import_module("zarr.core.sync").sync(request)
@@ -52,26 +46,17 @@ class Marker:
     def read(self) -> bytes | None:
         if (directory := plain_directory(self.array)) is not None:
             shared_files.refresh(directory)
-        if self._mapping is not None:
-            return None if (found := self._mapping.get(self._key)) is None else bytes(found)
         found = self._call("get", _prototype())
         return None if found is None else bytes(found.to_bytes())
 
     def write(self, content: bytes) -> None:
-        if self._mapping is not None:
-            self._mapping[self._key] = content
-        else:
-            self._call("set", _prototype().buffer.from_bytes(content))
+        self._call("set", _prototype().buffer.from_bytes(content))
 
     def remove(self) -> None:
         """Raise if the store cannot remove objects, even if this one does not exist."""
-        if self._mapping is not None:
-            with contextlib.suppress(KeyError):
-                del self._mapping[self._key]
-        elif self.array.store.supports_deletes:
-            self._call("delete")
-        else:
+        if not self.array.store.supports_deletes:
             raise NotImplementedError("the store cannot delete objects")
+        self._call("delete")
 
     def ask(self) -> None:
         """Create the object, unless it would have to stay, as in a zip file."""

@@ -35,15 +35,7 @@ SMALL_BYTES = threshold(2**20)
 # On threads, showing that the engine reaches a bucket takes about as long as writing so many chunks.
 BUCKET_CHUNKS_MIN = 16
 # Stores with one file or object for each key, whose writers need not exclude each other.
-LOCK_FREE_STORES = (
-    "LocalStore",
-    "FsspecStore",
-    "ObjectStore",
-    "UrlStore",
-    "DirectoryStore",
-    "NestedDirectoryStore",
-    "FSStore",  # of zarr-python 2
-)
+LOCK_FREE_STORES = ("LocalStore", "FsspecStore", "ObjectStore", "UrlStore")
 
 
 class Route(NamedTuple):
@@ -61,7 +53,7 @@ def _by_client(destination: Destination, obstacle: str) -> Route:
 
 
 def _keeps_keys_apart(target: Any) -> bool:
-    kind = type(getattr(target, "chunk_store", target.store))
+    kind = type(target.store)
     return kind.__module__.startswith(("zarr.", "tessera.")) and kind.__name__ in LOCK_FREE_STORES
 
 
@@ -234,7 +226,7 @@ class Router(_Proofs):
     def _python_proof(self, target: Any) -> _Proof:
         """Find out whether the workers can write to their copies of an array of zarr-python."""
         try:
-            sent, store = pickled(target), pickled(getattr(target, "chunk_store", target.store))
+            sent, store = pickled(target), pickled(target.store)
         except Exception as error:
             return _Proof(_failure("the target cannot be sent to the workers", error))
         key = store.data, sent.classes, target.path.rpartition("/")[0]

@@ -21,13 +21,13 @@ from tessera._graph.writes import deferred, perform
 from tessera._runtime.fast_paths import require
 from tessera._runtime.sessions import current
 from tessera._runtime.settings import resumes_writes
-from tessera._util import policy, scoped, shared_files
+from tessera._util import policy, scoped, shared_files, versions
 from tessera._util.warnings import warn, warn_unknown
 from tessera.array._base import adapt, record_warnings
 from tessera.array._base.chunk_types import is_foreign
 from tessera.array._base.chunks import Chunks, normalize_chunks
 from tessera.array._ops.convert import asarray, from_array, in_native_order, without_mask
-from tessera.array._ops.io import zarr2, zarr_python
+from tessera.array._ops.io import zarr_python
 from tessera.array._ops.io.entry import Entry, NativeDataset, entry_of
 from tessera.array._ops.io.files import has_file_system, is_url, native_text, text_of
 from tessera.array._ops.io.open import open_store
@@ -60,6 +60,7 @@ __all__ = ["consolidate_zarr", "from_zarr", "to_zarr", "to_zarr_group"]
 
 def _location_of(url: Any, storage_options: Mapping[str, Any] | None) -> str | None:
     """Return the path or URL by which the library reaches `url`, or None if it cannot."""
+    versions.require_library_of(url)
     is_node = hasattr(url, "path")  # an array or a group
     if is_node and type(getattr(url, "store", None)).__name__ == "LocalStore":
         return text_of(f"{url.store.root}/{url.path}")
@@ -78,8 +79,8 @@ def _target_of(url: Any, storage_options: Mapping[str, Any] | None) -> str | Non
 
 
 def is_opened_by_library(url: Any, storage_options: Mapping[str, Any] | None) -> bool:
-    """Whether zarr-python 3 and fsspec are installed for a location, and can take its options."""
-    if find_spec("zarr") is None or zarr2.is_installed():
+    """Whether zarr-python and fsspec are installed for a location, and can take its options."""
+    if not versions.is_usable("zarr"):
         return False
     text = text_of(url)
     if text is None or text.endswith(".zip"):
@@ -111,8 +112,7 @@ def _as_in_array(array: Any, location: str, settings: dict[str, Any]) -> dict[st
     require_usual(array)
     is_hidden = array.metadata.zarr_format == 2 and os.path.exists(f"{location}/zarr.json")
     require(not is_hidden, "an array of the other format has the same name")
-    keeps_fill = getattr(getattr(array, "config", None), "write_empty_chunks", False)
-    return {"write_empty_chunks": keeps_fill} | settings
+    return {"write_empty_chunks": array.config.write_empty_chunks} | settings
 
 
 def _absolute(location: str) -> str:
@@ -265,7 +265,7 @@ def _as_writer(opener: Callable[[], Any]) -> Any:
 def _may_keep_format(how: _Request, settings: Mapping[str, Any]) -> bool:
     """Whether Dask would write format 3 for an overwrite that takes the format of its store."""
     is_open = how.overwrite and not how.is_in_place and settings.get("zarr_format") is None
-    return is_open and policy.opens_with_libraries and not zarr2.is_installed()
+    return is_open and policy.opens_with_libraries
 
 
 def _warn_of_kept_format() -> None:
@@ -299,8 +299,6 @@ def _write_natively(x: Array, location: str, how: _Request, settings: dict[str, 
         x = _converted(x, old, how.url)
         for name in sorted(settings.keys() - {"attributes", "write_empty_chunks", "durable"}):
             warn(f"to_zarr: {name!r} has no effect on an array that exists")
-    elif settings.get("zarr_format") is None and x.dtype.name != "bfloat16":
-        settings["zarr_format"] = zarr2.default_format(settings, partial(_as_writer, root))
     write = ZarrWrite(
         x,
         location,
@@ -436,7 +434,7 @@ def to_zarr(
         ValueError if the array or a source has changed since the write began. The default is the
         setting "array.resume", which is off.
     **settings
-        For a new array: `zarr_format` (3, or 2 beside zarr-python 2; an array in a store that
+        For a new array: `zarr_format` (3 by default; an array in a store that
         exists keeps the store's format, also with `overwrite`, so that its group still lists it;
         in Dask mode, an overwrite warns if that is format 2), `chunks` (those of the array by default),
         `shards`, `codecs` ("zstd" by default) or else `filters` and `compressors`, `level`,
@@ -541,8 +539,6 @@ def to_zarr_group(
         zarr_python.write_group(where, component, attributes, zarr_format)
         return
     server = server_of(with_configuration(location, storage_options), location)
-    root = partial(open_store, location, storage_options=storage_options)
-    zarr_format = zarr_format or zarr2.default_format({}, root)
     options = Options(server=server, format=zarr_format or 0, attributes=as_json(attributes))
     _core.store_group(current(), os.fsencode(location), os.fsencode(component or ""), options)
 

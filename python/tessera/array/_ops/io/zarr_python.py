@@ -13,15 +13,13 @@ from tessera._util.locations import plain_directory
 from tessera._util.warnings import warn
 from tessera.array._base.chunks import listed_sizes, normalize_chunks
 from tessera.array._base.stored_grids import Grid, grid_of, units_of
-from tessera.array._ops.io import zarr2
 from tessera.array._ops.io.files import File, Stream, is_url, library, options_for_fsspec, text_of
 from tessera.array._ops.io.store import store
 from tessera.array._ops.io.unfinished import Unfinished, recording, remove_beyond
 
 
 def _zarr() -> Any:
-    found = library("zarr", "this Zarr store, dtype or codec")
-    return zarr2 if zarr2.is_installed() else found
+    return library("zarr", "this Zarr store, dtype or codec")
 
 
 def store_of(location: Any, storage_options: Mapping[str, Any] | None, is_read_only: bool) -> Any:
@@ -29,8 +27,6 @@ def store_of(location: Any, storage_options: Mapping[str, Any] | None, is_read_o
     _zarr()
     text = text_of(location)
     if text is not None and is_url(text):
-        if zarr2.is_installed():
-            return zarr2.url_store(text, options_for_fsspec(storage_options), is_read_only)
         from tessera.array._ops.io.zarr_stores import url_store
 
         return url_store(text, options_for_fsspec(storage_options), is_read_only)
@@ -40,8 +36,6 @@ def store_of(location: Any, storage_options: Mapping[str, Any] | None, is_read_o
         raise TypeError("expected a path, a URL or a Zarr store, not None")
     if text is not None:
         shared_files.refresh(text)
-    if zarr2.is_installed():  # which takes groups and mappings as they are
-        return location if text is None else text
     if isinstance(location, _zarr().Group):
         return location.store_path
     if text is None and isinstance(location, Mapping):
@@ -58,7 +52,7 @@ def zip_store(file: File) -> Any:
 
 def _in_any_mode(where: Any) -> Any:
     """zarr-python refuses to read some writable stores, unless they are given with a path."""
-    if zarr2.is_installed() or not isinstance(where, _zarr().abc.store.Store):
+    if not isinstance(where, _zarr().abc.store.Store):
         return where
     return _zarr().core.sync.sync(_zarr().storage.StorePath.open(where, path=""))
 
@@ -77,14 +71,6 @@ def open_array(where: Any, name: str | None, mode: str, **options: Any) -> Any:
     return _zarr().open_array(**given | {"zarr_format": 2})
 
 
-def _wrong_node_errors() -> Any:
-    return FileNotFoundError if zarr2.is_installed() else _zarr().errors.NodeTypeValidationError
-
-
-def _metadata(node: Any, name: str, default: Any) -> Any:
-    return default if zarr2.is_installed() else getattr(node.metadata, name, default)
-
-
 def _node(where: Any, name: str, consolidated: bool) -> Any:
     if hasattr(type(where), "shape"):
         if name:
@@ -92,8 +78,8 @@ def _node(where: Any, name: str, consolidated: bool) -> Any:
         return where
     try:
         return open_array(where, name, "r")
-    except _wrong_node_errors(), FileNotFoundError:  # formats 3 and 2
-        options = {} if consolidated or zarr2.is_installed() else {"use_consolidated": False}
+    except _zarr().errors.NodeTypeValidationError, FileNotFoundError:  # formats 3 and 2
+        options = {} if consolidated else {"use_consolidated": False}
         return _zarr().open_group(_in_any_mode(where), path=name, mode="r", **options)
 
 
@@ -102,13 +88,13 @@ def described(
 ) -> dict[str, Any]:
     """Return the description of a group or an array. The members of a group are kept in `listed`."""
     node = listed[name] if name in listed else _node(where, name, consolidated)
-    told = {"format": f"zarr{_metadata(node, 'zarr_format', 2)}", "attrs": dict(node.attrs)}
+    told = {"format": f"zarr{node.metadata.zarr_format}", "attrs": dict(node.attrs)}
     if not hasattr(type(node), "shape"):
-        members = dict(node.items() if zarr2.is_installed() else node.members())
+        members = dict(node.members())
         listed |= {f"{name}/{key}".lstrip("/"): member for key, member in members.items()}
         return told | {"members": tuple(sorted(members))}
     names = told["attrs"].pop("_ARRAY_DIMENSIONS", None)  # type: ignore[attr-defined]
-    names = _metadata(node, "dimension_names", None) or names or [None] * node.ndim
+    names = getattr(node.metadata, "dimension_names", None) or names or [None] * node.ndim
     return told | {
         "source": node,
         "dimensions": tuple(names),
@@ -152,11 +138,11 @@ def _grid(x: Any, wish: Any) -> Grid:
     lists = listed_sizes(wish, x.shape)
     shape = [length or sum(lists.get(axis, ())) for axis, length in enumerate(x.shape)]
     sizes = normalize_chunks(wish, shape, dtype=x.dtype)
-    if zarr2.is_installed() or not _zarr().config.get("array.rectilinear_chunks", False):
+    if not _zarr().config.get("array.rectilinear_chunks", False):
         if any(min(one[:-1], default=one[0]) < max(one) for one in lists.values()):
             warn(
                 "to_zarr: the grid will be regular, because zarr-python writes this array and its "
-                "setting 'array.rectilinear_chunks' is off or missing"
+                "setting 'array.rectilinear_chunks' is off"
             )
         lists = {}
     return tuple(lists.get(axis, max(1, *along)) for axis, along in enumerate(sizes))
@@ -231,13 +217,7 @@ class Target:
 
     def _configured(self, array: Any) -> Any:
         config = {"write_empty_chunks": self.keeps_fill}
-        if self.keeps_fill is None or hasattr(array, "with_config"):  # since zarr-python 3.1.6
-            return array if self.keeps_fill is None else array.with_config(config)
-        if zarr2.is_installed():
-            stores = {"chunk_store": array.chunk_store, "synchronizer": array.synchronizer}
-            return type(array)(array.store, array.path, **stores, **config)
-        parsed = _zarr().core.array_spec.ArrayConfig.from_dict(config)
-        return type(array)(_zarr().AsyncArray(array.metadata, array.store_path, parsed))
+        return array if self.keeps_fill is None else array.with_config(config)
 
     def opened(self) -> Any:
         for name in sorted(self.settings.keys() - {"attributes"}):
@@ -252,8 +232,6 @@ class Target:
 
     def format_of_root(self) -> dict[str, Any]:
         """A new array takes the format of the group that it goes into."""
-        if zarr2.is_installed():
-            return {"zarr_format": 2}
         try:
             root = _zarr().open_group(_in_any_mode(self.where), mode="r") if self.name else None
         except FileNotFoundError:
@@ -266,7 +244,7 @@ class Target:
         given = _arguments(x, self.format_of_root() | self.settings)
         try:
             made = _zarr().create_array(self.where, name=self.name, overwrite=overwrite, **given)
-        except library("zarr", "this Zarr store").errors.ContainsArrayError as error:
+        except _zarr().errors.ContainsArrayError as error:
             error.add_note("To replace it, pass overwrite=True.")
             raise
         _warn_if_consolidated(made)

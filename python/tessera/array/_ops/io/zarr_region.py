@@ -41,12 +41,12 @@ def is_writable_array(target: Any) -> bool:
 
 
 def with_stored_shape(target: Any) -> Any:
-    """Return an array of zarr-python 3 with the shape that it has in its store, if it has grown.
+    """Return an array of zarr-python with the shape that it has in its store, if it has grown.
 
     zarr-python does not read a chunk that an assignment covers up to the end of the array. With an
     outdated shape, it would erase the elements that later appends have put into that chunk.
     """
-    if not is_writable_array(target) or not hasattr(target, "store_path"):
+    if not is_writable_array(target):
         return target
     old = target._async_array
     try:
@@ -56,8 +56,7 @@ def with_stored_shape(target: Any) -> Any:
         return target
     if shape == target.shape or not _contains(shape, target.shape):
         return target
-    config = getattr(old, "config", None) or old._config
-    return type(target)(type(old)(old.metadata.update_shape(shape), old.store_path, config))
+    return type(target)(type(old)(old.metadata.update_shape(shape), old.store_path, old.config))
 
 
 def _contains(outer: tuple[int, ...], inner: tuple[int, ...]) -> bool:
@@ -80,9 +79,7 @@ def address_of(target: Any) -> Address:
 
 def can_encode(x: Any, target: Any) -> bool:
     """Whether the engine converts the elements of `x` for `target` as zarr-python would."""
-    if x.size == 0 or not hasattr(target, "config"):
-        return False
-    if x.dtype.kind not in "biufc" or target.dtype.kind not in "biufc":
+    if x.size == 0 or x.dtype.kind not in "biufc" or target.dtype.kind not in "biufc":
         return False
     return bool(x.dtype.kind == target.dtype.kind == "f" or np.can_cast(x.dtype, target.dtype))
 

@@ -122,9 +122,7 @@ def url_store(url: str, options: Any, is_read_only: bool) -> Any:
     fsspec = library("fsspec", f"{url.partition(':')[0]}://")
     is_layered = "::" in url or "fo" in options
     is_async = options.get("asynchronous") or options.get("remote_options", {}).get("asynchronous")
-    # Before 3.0.2, zarr-python does not wrap a synchronous file system by itself.
-    is_blocking = is_layered or not fsspec.get_filesystem_class(url.partition(":")[0]).async_impl
-    if is_blocking and not is_async:
+    if is_layered and not is_async:
         system, path = fsspec.url_to_fs(url, **options)
         store: Any = UrlStore(_in_threads(system), is_read_only, path)
     else:

@@ -37,7 +37,7 @@ from tessera.array._translate.values import (
 if TYPE_CHECKING:
     from tessera.array._translate.interpreter import Interpreter
 
-SCIPY_MIN = "1.17.0"  # Earlier versions treat short and constant series differently.
+SCIPY_MIN = "1.18.0"  # Earlier versions treat short and constant series differently.
 
 
 class _Samples(NamedTuple):
@@ -105,10 +105,6 @@ def _rankdata(
     return Tracer(_ranks(x, along, method, nan_policy == "omit", dtype))
 
 
-def _scipy_version() -> np.lib.NumpyVersion:
-    return np.lib.NumpyVersion(sys.modules["scipy"].__version__)
-
-
 def _samples(
     interpreter: Interpreter,
     name: str,
@@ -116,7 +112,8 @@ def _samples(
     axis: Value,
     nan_policy: Value = "propagate",
 ) -> _Samples:
-    require(_scipy_version() >= SCIPY_MIN, f"calls {name} of a SciPy before {SCIPY_MIN}")
+    version = np.lib.NumpyVersion(sys.modules["scipy"].__version__)
+    require(version >= SCIPY_MIN, f"calls {name} of a SciPy before {SCIPY_MIN}")
     (x, y), mask = with_shared_mask(name, *pair)
     if axis is None:
         require(x.shape == y.shape, f"calls {name} with axis=None on arrays of different shapes")
@@ -238,15 +235,9 @@ def _linregress(
 ) -> Record:
     samples = _samples(interpreter, "linregress", (x, y), axis, nan_policy)
     line = _line(samples, alternative)
-    if _scipy_version() >= "1.18.0":  # which has no special cases for constant x or two points
-        has_freedom = combined("not_equal", line.points, 2, BOOL)
-        undefined = "pvalue", "stderr", "intercept_stderr"
-        line = line._replace(**{x: where(has_freedom, getattr(line, x), np.nan) for x in undefined})
-    else:
-        has_no_nan = combined("equal", line.y_mean, line.y_mean, BOOL)
-        is_vertical = where(has_no_nan, _is_constant(line, line.x_std), False)
-        message = "Cannot calculate a linear regression if all x values are identical"
-        raise_if(interpreter, is_vertical, ValueError, message)
+    has_freedom = combined("not_equal", line.points, 2, BOOL)
+    undefined = "pvalue", "stderr", "intercept_stderr"
+    line = line._replace(**{x: where(has_freedom, getattr(line, x), np.nan) for x in undefined})
     if samples.mask is not None:
         warn_if(interpreter, combined("less", line.points, 2, BOOL), "small sample")
     names = _Line._fields[: _Line._fields.index("points")]

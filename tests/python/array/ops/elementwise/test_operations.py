@@ -16,7 +16,7 @@ from tessera.array._ops.elementwise.table import ALIASES
 
 
 def numpy_function(name):
-    """NumPy's function for a row, which before NumPy 2 has another name."""
+    """NumPy's function for a row, which may be one of its aliases."""
     names = [name, *(alias for alias, row in ALIASES.items() if row == name)]
     return next(getattr(np, found) for found in names if hasattr(np, found))
 

@@ -9,7 +9,7 @@ from numpy.testing import assert_allclose, assert_array_equal
 from scipy import stats
 
 pytestmark = pytest.mark.filterwarnings("ignore::RuntimeWarning")
-recent_scipy = pytest.mark.skipif(not hasattr(stats, "spearmanrho"), reason="needs SciPy 1.17")
+
 
 METHODS = ["average", "min", "max", "dense", "ordinal"]
 LAYOUTS = [
@@ -69,7 +69,6 @@ def test_a_series_larger_than_a_task_is_ranked(method):
     assert_array_equal(ranks, stats.rankdata(x, method, axis=0, nan_policy="omit"))
 
 
-@recent_scipy
 @pytest.mark.parametrize("policy", ["propagate", "omit"])
 @pytest.mark.parametrize("name", ["linregress", "spearmanrho"])
 @pytest.mark.parametrize(("shape", "chunks", "axis"), LAYOUTS)
@@ -88,7 +87,6 @@ def test_lines_and_rank_correlations_are_those_of_scipy(shape, chunks, axis, nam
     assert_allclose(da.stack(result), tuple(expected), atol=1e-7)
 
 
-@recent_scipy
 @pytest.mark.parametrize("alternative", ["two-sided", "less", "greater"])
 @pytest.mark.parametrize("length", [2, 3, 4, 33, 5000])
 def test_p_values_are_accurate_in_the_tails_and_at_any_scale(length, alternative):
@@ -204,7 +202,6 @@ def test_bad_input_is_refused(call, message):
         call(da.ones((4, 3)))
 
 
-@recent_scipy
 @pytest.mark.parametrize("count", [2, 3, 10, 30, 365])
 def test_constant_series_have_the_correlations_of_scipy(count):
     x, y = np.arange(float(count)), np.outer([0, 0.1, 1, 273.15, -1 / 3], np.ones(count))

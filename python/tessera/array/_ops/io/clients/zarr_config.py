@@ -1,18 +1,17 @@
 # SPDX-License-Identifier: Apache-2.0
-"""The settings of zarr-python 3 that the engine follows. Any other that a program changes declines."""
+"""The settings of zarr-python that the engine follows. Any other that a program changes declines."""
 
 import os
 import sys
 from collections.abc import Iterator, Mapping
 from importlib import import_module
-from importlib.util import find_spec
 from typing import Any
 
 from tessera import config
 from tessera._runtime.fast_paths import require
 from tessera._runtime.machine import processors
 from tessera._runtime.settings_known import SYNCHRONOUS
-from tessera.array._ops.io import zarr2
+from tessera._util import versions
 from tessera.array._ops.io.clients.common import class_of, require_known
 
 # The engine follows these, or they affect only how fast zarr-python is and how it lays out JSON.
@@ -37,11 +36,10 @@ CODEC_PACKAGES = ("zarr", "numcodecs")
 
 def _may_be_configured() -> bool:
     """zarr-python is slow to import, so that is done only if something may change its settings."""
-    if "zarr" in sys.modules:
-        return True
     folders = "/etc/zarr", f"{sys.prefix}/etc/zarr", os.path.expanduser("~/.config/zarr")
     has_sources = any(name.startswith("ZARR_") for name in os.environ)
-    return (has_sources or any(map(os.path.exists, folders))) and find_spec("zarr") is not None
+    may_differ = "zarr" in sys.modules or has_sources or any(map(os.path.exists, folders))
+    return may_differ and versions.is_usable("zarr")
 
 
 def _differences(now: Any, usual: Any, name: str) -> Iterator[tuple[str, Any]]:
@@ -57,7 +55,7 @@ def _differences(now: Any, usual: Any, name: str) -> Iterator[tuple[str, Any]]:
 
 def changed_settings() -> dict[str, Any]:
     """Return the settings that differ from their defaults, or decline."""
-    if not _may_be_configured() or zarr2.is_installed():
+    if not _may_be_configured():
         return {}
     own = import_module("zarr").config
     changed = dict(_differences(own.config, own.defaults[0], ""))

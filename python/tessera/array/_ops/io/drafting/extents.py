@@ -63,7 +63,7 @@ def _by_h5py(path: str, names: list[str]) -> dict[str, list[Range]]:
         import_module("h5py").File(path, "r", locking=False) as file,
     ):
         for name in names if file.userblock_size == 0 else ():
-            with contextlib.suppress(KeyError, AttributeError):  # old releases lack `chunk_iter`
+            with contextlib.suppress(KeyError, AttributeError):  # it is missing, or no dataset
                 if (dataset := file[name]).id.fileno == file.id.fileno:
                     found[name] = _of_dataset(dataset)
     return found

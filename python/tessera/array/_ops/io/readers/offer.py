@@ -9,6 +9,7 @@ from collections.abc import Iterable
 from typing import Any
 
 from tessera._runtime.fast_paths import FastPath
+from tessera._util import versions
 from tessera.array._base.chunks import Chunks
 from tessera.array._ops.io.readers import hdf5, tiff, zarr_arrays
 from tessera.array._ops.io.readers.reader import Reader, Reading
@@ -27,5 +28,6 @@ def offer(source: Any, chunks: Chunks, readers: Iterable[Reader] = READERS) -> R
 
     The engine prefers `chunks`, but the caller must still rechunk the result.
     """
+    versions.require_library_of(source)
     reader = next((one for one in readers if one.accepts(source)), None)
     return None if reader is None else reader.path.attempt(reader.read, source, chunks)

@@ -50,7 +50,7 @@ def is_array(source: Any) -> bool:
 
 
 def _missing_is_error(array: Any) -> bool:
-    return not getattr(getattr(array, "config", None), "read_missing_chunks", True)
+    return not array.config.read_missing_chunks
 
 
 def _lister_of(store: Any) -> Callable[[Any], ChunkTable] | None:
