@@ -8,6 +8,8 @@ would take every chunk for the fill value.
 from importlib import import_module
 from typing import Any
 
+from tessera._util.urls import split_url
+
 STORE_CLASSES = ("FsspecStore", "UrlStore")  # zarr-python's and ours
 
 
@@ -23,7 +25,7 @@ def reduced(value: Any) -> tuple[Any, ...] | None:
         return None
     from tessera._util.locations import store_locations  # it imports NumPy, which idle workers lack
 
-    scheme, _, path = store_locations(value)[0].partition("://")
+    scheme, path = split_url(store_locations(value)[0])
     if scheme != "memory" or not (system := import_module("fsspec").filesystem(scheme)).isdir(path):
         return None
     root = f"/{path}".rstrip("/")

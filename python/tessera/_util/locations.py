@@ -20,6 +20,7 @@ from typing import Any
 import numpy as np
 
 from tessera._util import shared_files
+from tessera._util.urls import split_url
 
 DEPTH_MAX = 12  # of wrappers
 OBJECTS_MAX = 1024  # that are examined for one array
@@ -52,12 +53,12 @@ def location_of(path: Any) -> str:
     """Return the location of a path or a URL. A chain of URLs is located by its last link."""
     is_remote_path = getattr(path, "protocol", "") and hasattr(path, "storage_options")  # a UPath
     text = str(path) if is_remote_path else os.fsdecode(path)
-    if "::" in text.partition("/")[0] or "://" in text.partition("::")[0]:
+    if "::" in text.partition("/")[0] or split_url(text.partition("::")[0]).scheme:
         text = text.rpartition("::")[2]
-    scheme, separator, rest = text.partition("://")
-    if separator and scheme not in ("file", "local"):
+    scheme, rest = split_url(text)
+    if scheme not in ("", "file", "local"):
         return f"{SCHEME_ALIASES.get(scheme, scheme)}://{rest.strip('/')}"
-    local = os.path.expanduser(rest if separator else text)
+    local = os.path.expanduser(rest)
     return local if os.path.isabs(local) else shared_files.absolute(local)
 
 
@@ -240,7 +241,7 @@ def _named_files(fields: dict[str, Any]) -> list[str]:
     named = [field for name, field in fields.items() if name.removesuffix("s") in FILE_FIELDS]
     items = [x for field in named for x in (field if type(field) in (list, tuple) else [field])]
     paths = [location_of(x) for x in items if isinstance(x, (str, os.PathLike)) and x]
-    return [path for path in paths if "://" in path or os.path.exists(path)]
+    return [path for path in paths if split_url(path).scheme or os.path.exists(path)]
 
 
 def _examined(value: Any) -> tuple[list[str], Iterable[Any]]:

@@ -10,6 +10,7 @@ from collections.abc import Iterable, Mapping
 from types import MappingProxyType
 from typing import Any, NamedTuple
 
+from tessera._util.urls import split_url
 from tessera._verify.calls import Call
 
 # The position of the target among the arguments if it is not 1, and the names that it may have.
@@ -79,8 +80,8 @@ def _target_of(value: Any, region: Any = None) -> Target:
     if not isinstance(value, (str, os.PathLike)):
         return Target(f"a target of the type {type(value).__name__}")
     text = os.fsdecode(value).removeprefix("file://")
-    if "://" in text:
-        return Target(f"a target on {text.partition('://')[0].rpartition(':')[2]}")
+    if scheme := split_url(text).scheme:
+        return Target(f"a target on {scheme.rpartition(':')[2]}")
     return of_path(text)
 
 

@@ -68,7 +68,7 @@ def expected_bytes(cluster: Any) -> int:
 
 
 def check_transport(what: str, protocol: Any, security: Any) -> None:
-    if str(protocol or "tcp").removesuffix("://") not in ("tcp", "tls"):
+    if str(protocol or "tcp") not in ("tcp", "tcp://", "tls", "tls://"):
         raise NotImplementedError(f"{what}: protocol={protocol!r} is not supported")
     if security and not isinstance(security, bool | Security):
         raise NotImplementedError(f"{what}: security with certificates is not supported")

@@ -40,6 +40,7 @@ from tessera._runtime import clock, settings
 from tessera._runtime.clock import seconds_of
 from tessera._runtime.resources import text_of
 from tessera._util import policy
+from tessera._util.urls import split_url
 from tessera._util.warnings import warn, warn_unknown
 
 __all__ = ["Nanny", "Scheduler", "Security", "Worker"]
@@ -125,7 +126,7 @@ class Scheduler(Server):
         for name in filter(options.get, ("preload", "plugins")):
             raise NotImplementedError(f"Scheduler: {name} is not supported; it runs no Python")
         warn_unknown("Scheduler", [name for name in options if options[name] and name != "loop"])
-        host = (host or "").rpartition("://")[2]
+        host = split_url(host or "").rest
         if policy.serves_launchers:
             port = USUAL_PORT if port is None and (host or interface) and ":" not in host else port
             host = host if host.partition(":")[0] else f"0.0.0.0{host}"
@@ -328,13 +329,15 @@ class Worker(Server):
         names = ("host", "interface", "port", "listen_address", "contact_address")
         given = {name: options.pop(name, None) for name in names}
         given["port"] = _port_range(options.pop("worker_port", given["port"]))
-        given["host"] = (given["host"] or "").rpartition("://")[2]
+        given["host"] = split_url(given["host"] or "").rest
         return flags_of(**given | (dict.fromkeys(names[:3]) if given["listen_address"] else {}))
 
     def _launch(self) -> Daemon | None:
         """Start the daemon, unless the scheduler's keys are not there yet."""
         place = keys.locate(self._place)
-        if not place or not (keys.read(place) or ("://" in place and keys.KEYS_IN not in place)):
+        if not place or not (
+            keys.read(place) or (split_url(place).scheme and keys.KEYS_IN not in place)
+        ):
             return None
         self._place, self._scheduler = place, keys.read(place).get("address", "")
         return self._workdir.start(["tessera-worker", place, *self._flags], is_silent=False)

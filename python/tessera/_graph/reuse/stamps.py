@@ -21,6 +21,7 @@ from tessera._graph.expressions import handles_of
 from tessera._graph.scheduling import Scheduling, without_passes
 from tessera._runtime.errors import FormatError
 from tessera._util.file_version import version_of
+from tessera._util.urls import split_url
 
 ZARR_DOCUMENTS = ("zarr.json", ".zarray", ".zattrs")
 CHUNK_VERSION = np.dtype([("source", "i8"), ("id", "u8"), ("version", "u8")])  # tess_chunk_version
@@ -79,7 +80,8 @@ def _differs(old: Stamp, new: Stamp) -> bool:
 
 
 def _changed(source: Source) -> FormatError:
-    name = source.location.partition("?")[0] if "://" in source.location else source.location
+    location = source.location
+    name = location.partition("?")[0] if split_url(location).scheme else location
     if source.has_chunk_versions and os.path.isfile(name):
         name += ", or a file that was opened with it,"
     return FormatError(f"compute: {name} changed between two passes over it")

@@ -25,6 +25,7 @@ from tessera._compat.xarray.many_files.request import Request
 from tessera._compat.xarray.many_files.series import open_series
 from tessera._runtime.fast_paths import FastPath, declining, require
 from tessera._util.thresholds import threshold
+from tessera._util.urls import split_url
 
 FILES_MIN = threshold(6)  # of one kind; a model costs about as much as opening four
 ENGINES = (None, "netcdf4", "h5netcdf")
@@ -39,7 +40,7 @@ def _flattened(paths: Any) -> list[Any]:
 def _local_paths(given: dict[str, Any]) -> list[str]:
     """Return the paths as xarray will pass them to `open_dataset`, or decline unless all are local."""
     paths, engine = given["paths"], given.get("engine")
-    is_pattern = isinstance(paths, str) and "://" not in paths
+    is_pattern = isinstance(paths, str) and not split_url(paths).scheme
     require(engine in ENGINES, f"the engine is {engine!r}")
     require(can_be_modelled(), "this release of xarray has other internals")
     require(is_pattern or isinstance(paths, (list, tuple)), "the paths are not local")

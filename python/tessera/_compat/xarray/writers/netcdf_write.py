@@ -37,6 +37,7 @@ from tessera._util import policy, scoped
 from tessera._util.file_version import FileVersion, version_of
 from tessera._util.locations import file_locations
 from tessera._util.thresholds import threshold
+from tessera._util.urls import split_url
 from tessera._util.warnings import warn
 from tessera.array._base.record_warnings import is_writing
 from tessera.array._ops.convert import from_array
@@ -199,7 +200,7 @@ def _size_of(dataset: Any, options: Mapping[str, Any]) -> Size:
 
 def _draft_for(target: Any, size: int) -> Draft | None:
     name = os.fspath(target) if isinstance(target, os.PathLike) else target
-    if not isinstance(name, str) or "://" in name or name.endswith(".gz"):
+    if not isinstance(name, str) or split_url(name).scheme or name.endswith(".gz"):
         return None
     path = os.path.abspath(os.path.expanduser(name))  # as xarray resolves ".."
     return drafts.draft_of(path, size)

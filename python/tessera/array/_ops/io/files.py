@@ -12,6 +12,7 @@ from typing import Any
 from tessera._serialize.secrets import StorageOptions, without_secrets
 from tessera._util import shared_files, versions
 from tessera._util.file_version import version_of
+from tessera._util.urls import split_url
 from tessera._util.warnings import warn
 from tessera.array._ops.io.storage_options import is_native, reach_workers, with_configuration
 from tessera.utils import SerializableLock
@@ -58,7 +59,7 @@ def text_of(location: Any) -> str | None:
 
 def has_file_system(url: str) -> bool:
     try:
-        importlib.import_module("fsspec").get_filesystem_class(url.partition("://")[0])
+        importlib.import_module("fsspec").get_filesystem_class(split_url(url).scheme)
     except ImportError:
         return False
     except ValueError:  # a chain of URLs, or an unknown scheme, which fsspec reports itself
@@ -71,7 +72,7 @@ def native_text(location: Any, storage_options: Mapping[str, Any] | None) -> str
     text = text_of(location)
     if text is None or not is_url(text):
         return text
-    if "://" not in text or not is_native(text):
+    if not split_url(text).scheme or not is_native(text):
         return None
     options = with_configuration(text, storage_options)
     if is_native(text, options):
@@ -149,7 +150,7 @@ class File:
 
     def _place(self) -> tuple[Any, str]:
         if self._found is None:  # some file systems close their files when they are freed
-            fsspec = library("fsspec", f"reading {self.location.partition('://')[0]}://")
+            fsspec = library("fsspec", f"reading {split_url(self.location).scheme}://")
             self._found = fsspec.url_to_fs(self.location, **self.options)
         return self._found
 

@@ -17,6 +17,7 @@ from tessera._runtime.fsspec_config import (
 )
 from tessera._runtime.sessions import current, is_embedded, is_local
 from tessera._serialize.pickling import rule_of
+from tessera._util.urls import split_url
 from tessera._util.warnings import warn
 
 GOOGLE_SCHEMES = ("gs", "gcs")
@@ -105,8 +106,8 @@ def with_configuration(location: str, storage_options: Mapping[str, Any] | None)
     with an `environment` have been resolved already.
     """
     given = dict(storage_options or {})
-    scheme, separator, _ = location.partition("://")
-    configured = configured_options(scheme) if separator and "environment" not in given else {}
+    scheme = split_url(location).scheme
+    configured = configured_options(scheme) if scheme and "environment" not in given else {}
     kept = flattened({name: value for name, value in configured.items() if name not in given})
     unused = {*CACHE_OPTIONS, *flattened(given)}
     return {name: _typed(name, value) for name, value in kept.items() if name not in unused} | given
@@ -129,7 +130,7 @@ def _flattened(storage_options: Mapping[str, Any] | None, location: str) -> dict
     if options.get("token") == "anon":  # as gcsfs spells it
         del options["token"]
         options["anon"] = True
-    if location.partition("://")[0] in GOOGLE_SCHEMES:
+    if split_url(location).scheme in GOOGLE_SCHEMES:
         options.pop("project", None)  # which does not concern objects
         if options.get("token") == "google_default":
             del options["token"]
@@ -154,8 +155,8 @@ def is_native(location: str, storage_options: Mapping[str, Any] | None = None) -
 
     No request is made. Anything else needs fsspec.
     """
-    scheme, separator, rest = location.partition("://")
-    if not separator:
+    scheme, rest = split_url(location)
+    if not scheme:
         return True
     if _needs_provider(scheme, rest.partition("/")[0]):
         return False
@@ -168,7 +169,7 @@ def is_native(location: str, storage_options: Mapping[str, Any] | None = None) -
 
 def has_own_options(location: str, storage_options: Mapping[str, Any] | None) -> bool:
     """Whether a URL has an option that only the native backend understands, such as anon="no"."""
-    scheme = location.partition("://")[0]
+    scheme = split_url(location).scheme
     own = {"forbidden_is_missing", "attempts", "requests_max", "environment"}
     options = {**configured_options(scheme), **(storage_options or {})}
     has_words = any(isinstance(options.get(name), str) for name in FLAGS if name != "verify")
@@ -177,7 +178,7 @@ def has_own_options(location: str, storage_options: Mapping[str, Any] | None) ->
 
 def needs_gcsfs_to_write(location: str, storage_options: Mapping[str, Any] | None) -> bool:
     """The native backend signs only reads for Google."""
-    if location.partition("://")[0] not in GOOGLE_SCHEMES:
+    if split_url(location).scheme not in GOOGLE_SCHEMES:
         return False
     return not _flattened(with_configuration(location, storage_options), location).get("anon")
 

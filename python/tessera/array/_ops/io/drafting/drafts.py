@@ -15,6 +15,7 @@ from collections.abc import Callable, Collection, Iterator
 from typing import Any, NamedTuple
 
 from tessera import _core
+from tessera._util.urls import split_url
 from tessera._util.warnings import warn
 from tessera.array._ops.io.drafting import draft_names
 from tessera.array._ops.io.drafting.working_copy import LockedError, NoRoomError, WorkingCopy
@@ -164,7 +165,7 @@ def draft_of(target: Any, size: int) -> Draft | None:
     if not isinstance(target, (str, bytes, os.PathLike)) or hasattr(target, "write"):
         return None
     given = os.path.expanduser(os.fsdecode(target))
-    if "://" in given:
+    if split_url(given).scheme:
         return None
     # A link in /proc to a file without a name exists, but its real path does not.
     path = os.path.realpath(given)

@@ -10,6 +10,7 @@ from typing import Any
 import numpy as np
 
 from tessera._runtime.fast_paths import require
+from tessera._util.urls import split_url
 from tessera.array._ops.io.file_systems import (
     SCHEMES,
     class_of,
@@ -97,8 +98,9 @@ def _take_systems(table: ChunkTable, systems: dict[str | None, Any]) -> None:
     """Decline unless the engine finds the same files as the file systems of their protocols."""
     is_chained = any("::" in location.partition("/")[0] for location in table.locations)
     require(not is_chained, "a reference has a chain of URLs")
-    for root in {"/".join(x.split("/", 3)[:3]) if "://" in x else "" for x in table.locations}:
-        protocol = root.partition("://")[0] or None
+    starts = {"/".join(x.split("/", 3)[:3]) for x in table.locations}
+    for root in {x if split_url(x).scheme else "" for x in starts}:
+        protocol = split_url(root).scheme or None
         scheme, system = ALIASES.get(protocol, protocol), unwrapped(systems.get(protocol))
         is_usual = SCHEMES.get(class_of(system)) == scheme
         require(is_usual, f"the protocol {protocol!r} has the file system {type(system).__name__}")
