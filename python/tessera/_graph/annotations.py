@@ -24,6 +24,8 @@ NO_WORKERS = "{}: the option 'workers' has no effect on {}"
 
 @dataclass
 class _Block:
+    """The options of one `annotate` block, and whether anything has used them."""
+
     options: dict[str, Any]
     outer: _Block | None
     is_used: bool = False

@@ -10,9 +10,9 @@ import functools
 import os
 import sys
 import threading
-import traceback
 from collections import Counter
 from collections.abc import Callable, Iterator
+from types import FrameType
 from typing import Any
 
 from tessera import _core
@@ -49,8 +49,10 @@ def _is_code_or_system(path: str) -> bool:
 
 
 def _is_importing() -> bool:
-    frames = traceback.walk_stack(sys._getframe())
-    return any("importlib" in frame.f_code.co_filename for frame, _ in frames)
+    frame: FrameType | None = sys._getframe()
+    while frame is not None and "importlib" not in frame.f_code.co_filename:
+        frame = frame.f_back
+    return frame is not None
 
 
 def _entry_of(access: str, path: str, state: tuple[int, ...]) -> Entry:

@@ -9,14 +9,12 @@ therefore waits beforehand for the parts that its tasks refer to.
 """
 
 import atexit
-import concurrent.futures
 import contextlib
 import contextvars
 import functools
 import itertools
 import os
 import threading
-import traceback
 import weakref
 from collections.abc import Callable, Iterable, Sequence
 from typing import Any
@@ -37,11 +35,15 @@ class Part(Promise):
     """One result: a persisted array, the result of a call, or the future of a call on a worker."""
 
     def __init__(self, persist: Persist) -> None:
+        from concurrent.futures import Future
+
         self.persist, self.key = persist, f"persist-{os.urandom(16).hex()}"
-        self.outcome = concurrent.futures.Future[Any]()
+        self.outcome = Future[Any]()
         self.future: Any = None  # of its call, as soon as that has been submitted
 
     def _wait(self, condition: Callable[[], bool], timeout: float | None = None) -> None:
+        from concurrent.futures import wait
+
         deadline, told = Deadline(timeout), progress.current()
         while not condition():
             if os.getpid() != self.persist.owner:
@@ -53,7 +55,7 @@ class Part(Promise):
                 )
             if deadline.left() == 0:
                 raise TimeoutError("persist: it did not end in time")
-            concurrent.futures.wait([self.outcome], min(SLICE_SECONDS, deadline.left()))
+            wait([self.outcome], min(SLICE_SECONDS, deadline.left()))
             if told is not None:
                 done, total, seconds = self.persist.progress
                 told(min(done, total - 1), total, seconds)  # the caller's own compute follows
@@ -89,8 +91,10 @@ def _itself(value: Any) -> Any:
 
 
 def _finish(reference: weakref.ref[Part], result: Any) -> None:
+    from concurrent.futures import InvalidStateError
+
     if (part := reference()) is not None:
-        with contextlib.suppress(concurrent.futures.InvalidStateError):  # it has ended already
+        with contextlib.suppress(InvalidStateError):  # it has ended already
             part.outcome.set_result(result)
 
 
@@ -117,10 +121,12 @@ class Persist:
         return parts
 
     def _check(self) -> None:
+        from concurrent.futures import CancelledError
+
         parts = (reference() for reference in self._parts)
         is_wanted = self.is_needed or any(x and not x.outcome.cancelled() for x in parts)
         if self._is_stopped or not is_wanted:
-            raise concurrent.futures.CancelledError
+            raise CancelledError
 
     def _note(self, done: int, total: int, seconds: float) -> None:
         self.progress = done, max(total, 1), seconds
@@ -133,10 +139,13 @@ class Persist:
                 future.add_done_callback(functools.partial(_finish, reference))
 
     def _fail(self, error: BaseException) -> None:
+        import traceback
+        from concurrent.futures import CancelledError, InvalidStateError
+
         traceback.clear_frames(error.__traceback__)  # which hold the inputs
         for part in filter(None, (reference() for reference in self._parts)):
-            with contextlib.suppress(concurrent.futures.InvalidStateError):
-                if isinstance(error, concurrent.futures.CancelledError):
+            with contextlib.suppress(InvalidStateError):
+                if isinstance(error, CancelledError):
                     part.outcome.cancel()
                 else:
                     part.outcome.set_exception(error)

@@ -8,7 +8,6 @@ import itertools
 import os
 import re
 import sys
-from concurrent.futures import CancelledError
 from typing import TYPE_CHECKING
 
 import numpy as np
@@ -69,10 +68,6 @@ class UndeclaredTypeError(UndeclaredError, TypeError):
     """The chunk is no dense array, such as a sparse matrix, a quantity with units or a dict."""
 
 
-class JobCancelledError(CancelledError, RuntimeError):
-    """A compute was ended from outside, as by `tessera cancel`."""
-
-
 # RuntimeError stands for all others.
 ERRORS: dict[str, type[Exception]] = {
     "TESS_EINVAL": ValueError,
@@ -93,7 +88,6 @@ ERRORS: dict[str, type[Exception]] = {
     "TESS_EPROTOCOL": ConnectionError,
     "TESS_EWORKERS": TimeoutError,
     "TESS_ETIMEOUT": TimeoutError,
-    "TESS_ECANCELLED": JobCancelledError,
     "TESS_EACCESS": PermissionError,
 }
 
@@ -222,6 +216,10 @@ def _origin(message: str) -> str:
 
 
 def _of_library(status: str, message: str) -> Exception:
+    if status == "TESS_ECANCELLED":
+        from tessera._runtime.cancellation import JobCancelledError
+
+        return JobCancelledError(message)
     narrower = (kind for of, words, kind in NARROWER if of == status and words in message)
     message = message.replace("set the mode TESS_STORE_REPLACE", "pass overwrite=True")
     error = next(narrower, ERRORS.get(status, RuntimeError))(message)

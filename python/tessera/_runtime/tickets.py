@@ -10,7 +10,6 @@ import os
 import re
 import sys
 from collections.abc import Mapping, Sequence
-from concurrent.futures import CancelledError
 from typing import Any
 
 from tessera import _core
@@ -69,7 +68,6 @@ class WorkerLostError(TaskError):
 ERRORS: dict[str, type[Exception]] = {
     "TESS_ETIMEOUT": TimeLimitExceeded,
     "TESS_ELOST": WorkerLostError,
-    "TESS_ECANCELLED": CancelledError,
     "TESS_EMEMLIMIT": MemoryError,
 }
 
@@ -144,9 +142,12 @@ def call(
 def exception_of(status: str, text: str) -> BaseException:
     """The worker's exception, if its class is loaded here. Nothing is imported for it, and its
     __init__ does not run."""
+    from concurrent.futures import CancelledError
+
     head, _, trace = text.partition("\f")[0].partition("\n\nOn the worker:\n")
     raised = re.match(r".*?: raised ([\w.]+):(\w+): (.*)", head, re.DOTALL) if trace else None
-    error: BaseException = ERRORS.get(status, TaskError)(head)
+    usual = CancelledError if status == "TESS_ECANCELLED" else ERRORS.get(status, TaskError)
+    error: BaseException = usual(head)
     if trace and "\f" in text and (whole := _rebuild(text)) is not None:
         error = whole
     elif raised is not None and (kind := exception_class(raised[1], raised[2])) is not None:
@@ -263,6 +264,8 @@ class Ticket:
         bool
             True if it was cancelled, and False if it had already finished or failed.
         """
+        from concurrent.futures import CancelledError
+
         _core.ticket_cancel(self.handle)
         return isinstance(self._error(None), CancelledError)
 

@@ -13,8 +13,6 @@ from typing import Any
 from xarray.backends import BackendEntrypoint
 from xarray.namedarray.parallelcompat import ChunkManagerEntrypoint
 
-from tessera._util import versions
-
 DECODING = (
     "mask_and_scale",
     "decode_times",
@@ -28,6 +26,8 @@ DECODING = (
 
 def _load(module: str, name: str) -> Any:
     """Import an object of this package, which starts Tessera."""
+    from tessera._util import versions
+
     versions.require("xarray")
     importlib.import_module("tessera.array")
     try:

@@ -8,13 +8,11 @@ any lost result. taps.py is the counterpart for an embedded session.
 """
 
 import contextlib
-import glob
 import os
 import struct
 from collections import defaultdict
 from collections.abc import Hashable, Mapping, Sequence
 from functools import partial
-from pathlib import Path
 from typing import Any
 
 import numpy as np
@@ -40,6 +38,8 @@ def _prefix(name: str) -> str | None:
 
 def _packed(name: str, size: int, groups: Mapping[int, Any], number: int, blocks: Any) -> bytes:
     """In a worker: run the calls of a chunk, and return the start of its parcel."""
+    from pathlib import Path
+
     if number not in groups:  # this plan reads it, but uses no element
         return b""
     data = pickling.dumps(_run_fused(*groups[number], *blocks))
@@ -54,6 +54,9 @@ def _packed(name: str, size: int, groups: Mapping[int, Any], number: int, blocks
 
 def _collected(name: str, is_wanted: bool) -> dict[int, bytes]:
     """In a runner: remove the files of its worker, and return their pickles if they are wanted."""
+    import glob
+    from pathlib import Path
+
     found, prefix = {}, _prefix(name)
     for path in glob.glob(f"{glob.escape(prefix)}*") if prefix else ():
         with contextlib.suppress(FileNotFoundError):

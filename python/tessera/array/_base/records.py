@@ -10,7 +10,6 @@ import errno
 import fcntl
 import json
 import os
-import shutil
 from collections.abc import Callable, Collection, Iterable
 from importlib import import_module
 from typing import Any, NamedTuple
@@ -83,6 +82,8 @@ class Objects:
         return []
 
     def remove_tree(self, folder: str) -> None:
+        import shutil
+
         with contextlib.suppress(FileNotFoundError):
             shutil.rmtree(f"{self.root}/{folder}")
 

@@ -10,7 +10,6 @@ import contextvars
 import functools
 import os
 import sys
-import traceback
 import weakref
 from collections.abc import Callable, Hashable, Iterator, Sequence
 from typing import Any
@@ -266,6 +265,8 @@ def _run(
         try:
             return _run_directly(call, inputs, results[0])
         except BaseException as error:
+            import traceback
+
             traceback.clear_frames(error.__traceback__)  # they have views of the library's memory
             raise
     made = list(kernel(Task(number, _region(results[0], selection), [*map(boxes.owned, inputs)])))

@@ -22,7 +22,6 @@ from tessera._util.nested import mapped
 from tessera._util.warnings import warn
 from tessera.array._base.catalog import traits_of
 from tessera.array._base.traits import Grids
-from tessera.array._grid.from_graph import array_from_graph
 
 # These methods of Dask's arrays call only methods that ours have too, so they need no conversion.
 BORROWED_METHODS = ("to_backend", "to_tiledb")
@@ -73,6 +72,8 @@ def warn_of_shared_work(name: str, x: Any) -> None:
 def _from_dask(x: Any) -> Any:
     if isinstance(x, _core.Array) or not isinstance(x, _dask_class()):
         return x
+    from tessera.array._grid.from_graph import array_from_graph
+
     return array_from_graph(x.dask, x.name, x.chunks, x.dtype, x._meta, x.shape)
 
 

@@ -4,7 +4,6 @@
 from __future__ import annotations
 
 import os
-import shutil
 from collections.abc import Iterable, Mapping, Sequence
 from typing import TYPE_CHECKING, Any
 
@@ -403,6 +402,8 @@ def from_npy_stack(
 
 def _make_room(x: Array, record: UnfinishedFile, paths: list[str]) -> None:
     """Remove the old files of a stack if the new ones fit only in their place."""
+    import shutil
+
     old = list(filter(os.path.isfile, paths))
     if not old or shutil.disk_usage(old[0]).free >= x.nbytes + x.nbytes // len(paths):
         return

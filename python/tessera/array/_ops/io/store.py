@@ -36,22 +36,24 @@ from tessera.array._base.chunks import is_unknown
 from tessera.array._functions.apply import declared_dtype
 from tessera.array._functions.sliced import lock_of
 from tessera.array._ops.apply.blockwise import blockwise
-from tessera.array._ops.io.destination import Destination
-from tessera.array._ops.io.routes import Router, ThreadRouter
 from tessera.array._ops.io.unfinished import Unfinished
-from tessera.array._ops.io.zarr_region import is_writable_array
 
 if TYPE_CHECKING:
     from tessera.array._classes.array import Array
+    from tessera.array._ops.io.destination import Destination
+    from tessera.array._ops.io.routes import Router
 
 __all__ = ["from_delayed", "store"]
 __getattr__ = partial(moved.attribute, __name__)
 
-_routers = weakref.WeakKeyDictionary[Sources, Router]()  # by what their plans read
+# The routers, by what their plans read.
+_routers: weakref.WeakKeyDictionary[Sources, Router] = weakref.WeakKeyDictionary()
 
 
 def _router_for(read: Sources) -> Router | None:
     """Return the router that the writes of a plan share, or None without a cluster."""
+    from tessera.array._ops.io.routes import Router
+
     if read not in _routers and (queue := queue_of(Scheduling(sessions.current()))) is not None:
         _routers[read] = Router(queue)
     return _routers.get(read)
@@ -91,6 +93,8 @@ class ObjectWrite(Write):
 
     def _record(self, destinations: Sequence[Destination]) -> None:
         """Give Zarr arrays a record before they change. The engine records its own writes."""
+        from tessera.array._ops.io.zarr_region import is_writable_array
+
         chosen = set(destinations)
         due = [one for one in self._unrecorded if one in chosen]
         self._unrecorded = [one for one in self._unrecorded if one not in chosen]
@@ -130,6 +134,8 @@ class ObjectWrite(Write):
         return [x for x, one in zip(self.arrays, targets, strict=False) if _is_less_precise(x, one)]
 
     def bound(self, *targets: Any) -> ObjectWrite:
+        from tessera.array._ops.io.destination import Destination
+
         made = copy.copy(self)
         make = partial(Destination, lock=self.lock, given_lock=self.given_lock)
         made.destinations = list(map(make, self.arrays, targets, self.regions))
@@ -137,6 +143,8 @@ class ObjectWrite(Write):
         return made
 
     def begin(self) -> Sequence[Any]:
+        from tessera.array._ops.io.routes import ThreadRouter
+
         self._write_objects()
         with contextlib.closing(ThreadRouter()) as router:
             for destination in self._planned:
@@ -213,7 +221,10 @@ class ObjectWrite(Write):
         if self._is_read(Sources(self.sources)):
             self._replace_sources(persist_now(*self.sources))
         if not gives_targets:
-            return list(map(Destination.passed, self.destinations, self._obstacles()))
+            return [
+                one.passed(why)
+                for one, why in zip(self.destinations, self._obstacles(), strict=True)
+            ]
         is_for_workers = _has_python_workers()
         split = [one.target for one in self.destinations if one.has_partial_units]
         places = [place for target in split for place in set(file_locations(target))]

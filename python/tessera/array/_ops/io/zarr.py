@@ -31,7 +31,6 @@ from tessera.array._ops.io import zarr_python
 from tessera.array._ops.io.entry import Entry, NativeDataset, entry_of
 from tessera.array._ops.io.files import has_file_system, is_url, native_text, text_of
 from tessera.array._ops.io.open import open_store
-from tessera.array._ops.io.routes import write_array
 from tessera.array._ops.io.storage_options import (
     has_own_options,
     needs_gcsfs_to_write,
@@ -468,6 +467,8 @@ def to_zarr(
     >>> da.from_zarr("series.zarr").compute()
     array([ 0,  1,  2,  3,  0, 10, 20, 30])
     """
+    from tessera.array._ops.io.routes import write_array
+
     settings, component = _flattened(settings, component)
     overwrite = settings.pop("overwrite", overwrite)
     x: Any = in_native_order(asarray(arr, copy=None if compute else True))

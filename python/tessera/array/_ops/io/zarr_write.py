@@ -5,7 +5,6 @@ from __future__ import annotations
 
 import contextlib
 import os
-import shutil
 import threading
 from collections.abc import Callable, Iterator, Sequence
 from typing import TYPE_CHECKING, Any
@@ -102,6 +101,8 @@ class ZarrWrite(Write):
 
     def _lacks_room(self, read: Sources) -> bool:
         """Whether the disk can hold the new array only in place of an old one that nothing reads."""
+        import shutil
+
         if self._record() is None or not os.path.isdir(self.place):
             return False
         if (free := shutil.disk_usage(self.place).free) >= self.x.nbytes:

@@ -7,7 +7,6 @@ which the process started.
 """
 
 import contextlib
-import hashlib
 import os
 import re
 import time
@@ -28,6 +27,8 @@ _latest = [_Listing("", 0.0, [])]
 
 
 def _digest(text: str) -> str:
+    import hashlib
+
     return hashlib.blake2b(os.fsencode(text), digest_size=6).hexdigest()
 
 
