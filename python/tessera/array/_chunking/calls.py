@@ -8,7 +8,7 @@ from typing import Any
 
 from tessera import _core
 from tessera._graph.collections import arrays_of, has_grid
-from tessera._graph.layout.parts import Result, build_parts, follows_dask, in_parts, with_chunks
+from tessera._graph.layout.parts import build_parts, follows_dask, in_parts, with_chunks
 from tessera._runtime.chunk_sizes import closed_form
 from tessera._serialize.tokens import given_name, with_name
 from tessera.array._base.adapt import NESTING_MAX, PLAIN, become
@@ -117,7 +117,9 @@ def apply_rule(rule: Rule, call: Call, run: Callable[[Any, dict[str, Any]], Any]
     return finished(0, made)
 
 
-def by_rule(rule: Rule, function: Callable[..., Result], /, *args: Any, **options: Any) -> Result:
+def by_rule[Result](
+    rule: Rule, function: Callable[..., Result], /, *args: Any, **options: Any
+) -> Result:
     """Call a function whose values do not depend on chunks. In Dask mode, `rule` gives those."""
     if not follows_dask():
         return function(*args, **options)
@@ -126,7 +128,7 @@ def by_rule(rule: Rule, function: Callable[..., Result], /, *args: Any, **option
     return made
 
 
-def with_rule(rule: Rule, function: Callable[..., Result]) -> Callable[..., Result]:
+def with_rule[Result](rule: Rule, function: Callable[..., Result]) -> Callable[..., Result]:
     """Return a function that passes its calls to `by_rule`."""
 
     @functools.wraps(function)
