@@ -121,7 +121,7 @@ NOT_ON_WORKERS = (
     "is read through zarr-python, fsspec or h5py, as explain() shows, needs --allow-pickle too"
 )
 KEPT_MAX = 64  # a compute tells of one failure, though all its threads may have had one
-RAISED = re.compile(r"(exception #(\d+) )?raised (?:([\w.]+)\.)?(\w+): ")
+RAISED = r"(exception #(\d+) )?raised (?:([\w.]+)\.)?(\w+): "
 TRACE_MARK = "\n\nOn the worker:\n"
 WORKER_MARK = " [worker "  # in the scheduler's remark
 
@@ -212,7 +212,7 @@ def keep(error: BaseException) -> str:
 
 def _origin(message: str) -> str:
     """Return the note that names the operation and the chunk, but not the exception again."""
-    return f"Raised in {RAISED.split(message)[0].removesuffix(': ')}"
+    return f"Raised in {re.split(RAISED, message)[0].removesuffix(': ')}"
 
 
 def _of_library(status: str, message: str) -> Exception:
@@ -235,7 +235,7 @@ def _of_message(status: str, message: str) -> BaseException:
         return error
     if 'there is no function "python"' in message:
         message = message.partition(": register it")[0] + f": {NO_PYTHON_ON_WORKERS}"
-    raised = RAISED.search(message)
+    raised = re.search(RAISED, message)
     if raised is None and ": the matrix is " in message:
         return np.linalg.LinAlgError(message)
     if raised is None:

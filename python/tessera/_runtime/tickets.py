@@ -33,7 +33,7 @@ CANCEL_GRACE_MS = 3000  # after which the runner of a call that ignores its inte
 # The addresses of the open default clients. A forked child calls the last one of its parent.
 ADDRESSES: dict[_core.Session, str] = {}
 
-_LOSSES = re.compile(r": (?:(\d+) (?:workers were lost|runners died)|the function crashed worker)")
+_LOSSES = r": (?:(\d+) (?:workers were lost|runners died)|the function crashed worker)"
 _default: list[_core.Session] = []
 _inherited: list[str] = []
 
@@ -56,12 +56,12 @@ class WorkerLostError(TaskError):
     @property
     def task(self) -> str:
         """The function of the task, with its source line and chunk if it is a function on chunks."""
-        return _LOSSES.split(str(self))[0]
+        return re.split(_LOSSES, str(self))[0]
 
     @property
     def allowed_failures(self) -> int:
         """How often the task ran again after it had lost its process."""
-        found = _LOSSES.search(str(self))
+        found = re.search(_LOSSES, str(self))
         return int(found[1]) - 1 if found and found[1] else 0
 
 

@@ -20,6 +20,7 @@ SLOW = {
     "logging",
     "pathlib",
     "shutil",
+    "tessera._graph.explicit",
     "tessera.array._grid.arrays",
     "tessera.array._ops.io.clients",
     "tessera.array._ops.io.routes",

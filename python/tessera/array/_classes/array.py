@@ -15,7 +15,6 @@ from tessera import _core
 from tessera._graph import visualize as _visualize
 from tessera._graph.collections import Tasks, has_grid, tasks_of
 from tessera._graph.compute import compute
-from tessera._graph.explicit import named_arrays
 from tessera._runtime.chunk_sizes import largest
 from tessera._runtime.sessions import current
 from tessera._serialize import tokens
@@ -30,7 +29,7 @@ from tessera.array._base.encoded import has_fixed_size
 from tessera.array._base.missing import attribute_error
 from tessera.array._chunking.calls import by_rule
 from tessera.array._chunking.general import elementwise
-from tessera.array._classes import display, methods
+from tessera.array._classes import methods
 from tessera.array._classes import protocol as _protocol
 from tessera.array._classes.dispatch import dispatch, method
 from tessera.array._classes.operators import add_operators
@@ -295,6 +294,8 @@ class Array(_core.Array):
 
         Unlike in Dask, most functions ignore their parameter `name`, so this is usually a hash.
         """
+        from tessera._graph.explicit import named_arrays
+
         name = tokens.given_name(self) or tokens.array_name(self)
         if not self._is_counted:  # a graph may refer to it before and after it is counted
             tokens.with_name(self, name)
@@ -431,9 +432,13 @@ class Array(_core.Array):
             raise attribute_error("an array", name, () if name[:1] == "_" else dir(type(self)))
 
     def __repr__(self) -> str:
+        from tessera.array._classes import display
+
         return display.text(self)
 
     def _repr_html_(self) -> str:
+        from tessera.array._classes import display
+
         return display.html(self)
 
     def __divmod__(self, other: Any) -> tuple[Array, Array]:

@@ -23,7 +23,6 @@ from tessera.array._base.adapt import become, has_mask
 from tessera.array._base.dtypes import dtype_of, has_native_order
 from tessera.array._base.encoded import cast
 from tessera.array._base.mask_flags import with_invalid_as_nan
-from tessera.array._classes import display
 from tessera.array._functions.marshal import reinterpreted
 from tessera.array._functions.origins import is_recorded, replayable
 from tessera.array._ops import convert
@@ -204,6 +203,8 @@ def to_svg(self: Array, size: int = 500) -> str:
     str
         The drawing as SVG.
     """
+    from tessera.array._classes import display
+
     return display.svg(self, size)
 
 

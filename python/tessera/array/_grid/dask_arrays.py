@@ -14,7 +14,6 @@ from typing import Any
 import numpy as np
 
 from tessera import _core
-from tessera._graph.explicit import Lazy
 from tessera._runtime.limits import check_chunk_objects
 from tessera._serialize.identity import expression_key
 from tessera._util import versions
@@ -43,6 +42,8 @@ def borrowed_method(x: Any, name: str) -> Any:
 
 def to_dask(x: Any) -> Any:
     """Convert an array of Tessera to one of Dask. Any other value is returned as it is."""
+    from tessera._graph.explicit import Lazy
+
     if not issubclass(type(x), _core.Array) or isinstance(x, _dask_class()):
         return x
     x = x.copy()  # later assignments must not change the graph

@@ -21,7 +21,7 @@ HDF5_SIGNATURE = b"\x89HDF\r\n\x1a\n"
 HDF5_OFFSETS = (0, 512, 1024, 2048, 4096)  # a user block may precede the signature
 # It may be a chain, as in "simplecache::s3://", whose last link may be a path.
 URL = re.compile(r"[^/]+://|((simple|file|block)cache|reference)::")
-INSIDE_OF_FILE = re.compile(r"(.+?://.+?/.*\.(?:nc[34]?|cdf|h5|he5|hdf5?|mat))/(.*)", re.IGNORECASE)
+INSIDE_OF_FILE = r"(.+?://.+?/.*\.(?:nc[34]?|cdf|h5|he5|hdf5?|mat))/(.*)"
 
 
 def library(name: str, purpose: str) -> Any:
@@ -93,7 +93,7 @@ def split_at_file(path: str) -> tuple[str, str]:
     from urllib.parse import unquote
 
     if is_url(path):
-        found = INSIDE_OF_FILE.fullmatch(path)
+        found = re.fullmatch(INSIDE_OF_FILE, path, re.IGNORECASE)
         return (found[1], unquote(found[2]).strip("/")) if found else (path, "")
     head = shared_files.fresh(path)
     while head.strip("/") and not os.path.exists(head):

@@ -49,7 +49,6 @@ from tessera.array._ops.io.zarr_settings import (
     with_codecs,
     with_settings,
 )
-from tessera.array._ops.io.zarr_write import ZarrWrite, joined
 
 if TYPE_CHECKING:
     from tessera.array._classes.array import Array
@@ -207,6 +206,8 @@ def from_zarr(
         dataset = dataset_of(url, storage_options, may_be_file=False, **options)
         return _array_of(Entry(dataset, component or ""), zarr_format, chunks)
     if is_url(location) and not location.endswith(".zip"):
+        from tessera.array._ops.io.zarr_write import joined
+
         # By its own address the array is read by its own document, not by consolidated metadata.
         location, component = joined(location, component or ""), None
     entry = entry_of(NativeDataset(location, storage_options, **options), component or "")
@@ -275,6 +276,8 @@ def _warn_of_kept_format() -> None:
 
 
 def _write_natively(x: Array, location: str, how: _Request, settings: dict[str, Any]) -> Any:
+    from tessera.array._ops.io.zarr_write import ZarrWrite
+
     if hasattr(how.url, "shape"):
         settings = _as_in_array(how.url, location, settings)
     elif policy.opens_with_libraries:
