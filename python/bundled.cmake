@@ -26,7 +26,7 @@ if(NOT CMAKE_CROSSCOMPILING)
 endif()
 
 # Where conda-forge and Debian have different names, both are listed.
-foreach(names IN ITEMS libblosc.so.1 libbz2.so.1.0 libcurl.so.4 libdeflate.so.0 libexpat.so.1
+foreach(names IN ITEMS libblosc.so.1 libbz2.so.1.0 libcurl.so.4 libdeflate.so.0
         "libhdf5.so.310;libhdf5_serial.so.103" liblz4.so.1 liblzf.so.1 liblzma.so.5
         libmicrohttpd.so.12 libssl.so.3 ${tiff} "libutf8proc.so.3;libutf8proc.so.2" libz.so.1
         "libzip.so.5;libzip.so.4" libzstd.so.1)
@@ -42,3 +42,7 @@ find_library(openblas_archive libopenblas.a REQUIRED)
 find_library(gfortran_path libgfortran.so.5 REQUIRED)
 tess_bundle(openblas libopenblas.so.0 -Wl,-Bsymbolic,-z,defs,-z,noexecstack
             "$<LINK_LIBRARY:WHOLE_ARCHIVE,${openblas_archive}>" ${gfortran_path} Threads::Threads m)
+
+# auditwheel expects every system to have expat, but minimal ones do not.
+find_library(expat_archive libexpat.a REQUIRED)
+tess_bundle(expat libexpat.so.1 -Wl,-Bsymbolic,-z,defs "$<LINK_LIBRARY:WHOLE_ARCHIVE,${expat_archive}>")

@@ -24,8 +24,8 @@ CONDA_HEAD = """\
 This wheel contains the following libraries. The text of each licence is in the directory that has
 the library's name. Each project publishes its source at the address given. Except for CZMQ, the
 binaries are those of conda-forge, whose recipes name the exact source and patches of each build.
-CZMQ, OpenBLAS and Xbyak are linked statically, as are parts of libstdc++, which has the licence of
-libgcc. The others are shared libraries in tessera_array.libs, which you may replace.
+CZMQ, expat, OpenBLAS and Xbyak are linked statically, as are parts of libstdc++, which has the licence
+of libgcc. The others are shared libraries in tessera_array.libs, which you may replace.
 
 Several licences refer to the GNU GPL 3, whose text is in gnutls/COPYING. libquadmath, a part of
 libgcc, is under the GNU LGPL 2.1, whose text is in gnutls/COPYING.LESSERv2.
@@ -33,8 +33,8 @@ libgcc, is under the GNU LGPL 2.1, whose text is in gnutls/COPYING.LESSERv2.
 DEBIAN_HEAD = """\
 This wheel contains the following libraries, as Debian 12 builds them. `apt-get source NAME=VERSION`
 fetches the source of each. The copyright notices and licences are in the directory that has the
-library's name, and the texts that they refer to are in common-licenses. OpenBLAS is linked
-statically. The others are shared libraries in tessera_array.libs, which you may replace.
+library's name, and the texts that they refer to are in common-licenses. expat and OpenBLAS are
+linked statically. The others are shared libraries in tessera_array.libs, which you may replace.
 """
 
 Package = dict[str, Any]
@@ -77,7 +77,7 @@ def add_conda(
 ) -> list[str]:
     records = [json.loads(path.read_text("utf-8")) for path in prefix.glob("conda-meta/*.json")]
     files = {one["name"]: [prefix / name for name in one["files"]] for one in records}
-    names = bundled_names(root, files) | {"libopenblas", "xbyak"}
+    names = bundled_names(root, files) | {"expat", "libopenblas", "xbyak"}
     packages = {one["name"]: one for one in records}
     lines = [copy_license(packages[name], target) for name in names]
     (target / "czmq").mkdir()
@@ -92,7 +92,7 @@ def add_debian(root: pathlib.Path, target: pathlib.Path, home: pathlib.Path) -> 
     }
     shutil.copytree("/usr/share/common-licenses", target / "common-licenses")
     lines = []
-    for name in bundled_names(root, files) | {"libopenblas0-pthread"}:
+    for name in bundled_names(root, files) | {"libexpat1", "libopenblas0-pthread"}:
         (target / name).mkdir()
         shutil.copy(home / "root/usr/share/doc" / name / "copyright", target / name)
         fields = email.message_from_string((home / f"packages/{name}.control").read_text("utf-8"))
