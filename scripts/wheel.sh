@@ -49,7 +49,7 @@ install_tools()
 {
     create --prefix "$tools" "$@" 'cmake>=4.4' ninja patchelf python=3.14 pip
     "$tools/bin/python" -m pip install --quiet --root-user-action ignore \
-        auditwheel scikit-build-core wheel
+        auditwheel==6.8.2 scikit-build-core==1.2.1 wheel
 }
 
 install_x86_64()
