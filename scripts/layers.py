@@ -74,7 +74,6 @@ LAYERS = [
     "_serialize.values",
     "base",
     "diagnostics",
-    "tasks",
     "_distributed",
     "_distributed.calls",
     "_distributed.client",

@@ -4,7 +4,7 @@
     python scripts/soak.py SECONDS [--tasks N] [--seed S]     (with the package installed)
 
 Each result must be right and have come once: a task returns a random mark, and the caller and the
-task after it must see the same. A chord of tessera.celery, whose tasks are retried, must have its
+task after it must see the same. Another chord, whose tasks are retried, must have its
 sum, and an array the same bits in each round. Messages must come once and in order.
 At the end the queue must be empty, and memory and descriptors be where they began. One worker is
 spared for that, and the scheduler in the last fifth of the time.
@@ -21,7 +21,7 @@ import tempfile
 import time
 
 import tessera.array as da
-from tessera import messages, task
+from tessera import messages
 from tessera._runtime.programs import path_of
 from tessera.celery import Celery, chord
 
@@ -30,19 +30,18 @@ KILL_EVERY = 8  # rounds, on average
 PATIENCE = 300
 SLACK_KB = 4096  # that an allocator may keep
 
+app = Celery("soak")
 
-@task
+
+@app.task
 def square(number):
     time.sleep(0.002)
     return number * number, os.urandom(8)
 
 
-@task
+@app.task
 def collect(results):
     return results
-
-
-app = Celery("soak")
 
 
 @app.task(bind=True)
@@ -130,19 +129,19 @@ def measure(cluster, client):
 def play_round(cluster, first, count, victim):
     array = cluster.client.compute(cluster.array)
     workflow = chord(double.s(first + i) for i in range(10))(total.s())
-    results = [square.delay(first + i) for i in range(count)]
-    together = collect.delay(results)
+    together = chord(square.s(first + i) for i in range(count))(collect.s())
     messages.send(first, "soak")
     if victim is not None:
         time.sleep(random.uniform(0, 0.001 * count))
         cluster.kill(victim)
     messages.send(first + 1, "soak")
-    seen = [result.get(PATIENCE) for result in results]
+    seen = together.parent.get(PATIENCE)
     assert [value for value, _ in seen] == [(first + i) ** 2 for i in range(count)]
     assert together.get(PATIENCE) == seen, "a task had two results"
     assert [messages.receive("soak", PATIENCE) for _ in range(2)] == [first, first + 1]
     assert workflow.get(PATIENCE) == 20 * first + 90
     workflow.forget()
+    together.forget()
     assert array.result(PATIENCE).tobytes() == cluster.bits, "an array has other bits"
 
 

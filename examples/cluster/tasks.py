@@ -4,15 +4,17 @@
 #   tessera-worker --python-module tasks.py &
 #   python tasks.py
 
-from tessera import chord, task
+from tessera.celery import Celery, chord
+
+app = Celery("tasks")
 
 
-@task
+@app.task
 def add(x, y):
     return x + y
 
 
-@task
+@app.task
 def total(numbers):
     return sum(numbers)
 

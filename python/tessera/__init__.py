@@ -2,8 +2,8 @@
 """Chunked lazy arrays and tasks, computed by the threads of this process or by a cluster.
 
 The arrays are in `tessera.array`, and clusters in `tessera.distributed`. This module has the
-functions that Dask has at its top level, such as `compute` and `delayed`, and the `task` decorator
-of the task queue.
+functions that Dask has at its top level, such as `compute` and `delayed`. The task queue is in
+`tessera.celery`.
 
 Examples
 --------
@@ -34,19 +34,14 @@ if TYPE_CHECKING:
     from tessera.base import is_dask_collection as is_dask_collection
     from tessera.base import optimize as optimize
     from tessera.base import visualize as visualize
-    from tessera.tasks import chain as chain
-    from tessera.tasks import chord as chord
-    from tessera.tasks import group as group
-    from tessera.tasks import task as task
 
-__all__ = ["__version__", "chain", "chord", "compute", "delayed", "group", "persist", "task"]
+__all__ = ["__version__", "compute", "delayed", "persist"]
 
 # The modules that have the other names. Nothing is loaded in advance, because xarray imports this
 # package in programs that do not use it.
 _HOMES = {
     **dict.fromkeys(("compute", "persist"), "array"),
     **dict.fromkeys(("annotate", "is_dask_collection", "optimize", "visualize"), "base"),
-    **dict.fromkeys(("chain", "chord", "group", "task"), "tasks"),
     "delayed": "delayed",
 }
 

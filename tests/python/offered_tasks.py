@@ -1,5 +1,8 @@
 # SPDX-License-Identifier: Apache-2.0
-"""What the workers of test_tasks.py offer. Tasks leave their traces in files."""
+"""What the workers of test_tasks.py offer. Tasks leave their traces in files.
+
+The journals of earlier releases have waiting calls of `add`, `total` and `flaky`.
+"""
 
 import contextlib
 import os
@@ -8,7 +11,10 @@ import signal
 import subprocess
 import time
 
-from tessera import task
+from tessera import _core
+from tessera.celery import Celery, exceptions
+
+app = Celery("offered_tasks")
 
 
 class Refusal(Exception):
@@ -16,36 +22,38 @@ class Refusal(Exception):
         super().__init__(f"{who} {why}")
 
 
+def _is_cancelled():
+    return _core.request()[2]
+
+
 def plain(x, factor=2):
     return factor * x
 
 
-@task
+@app.task
 def add(x, y):
     return x + y
 
 
-@task
 def echo(*args, **kwargs):
     return args, kwargs
 
 
-@task(name="total")
+@app.task(name="total")
 def total(numbers):
     return sum(numbers)
 
 
-@task
+@app.task
 def refuse():
     raise Refusal("it", "will not")
 
 
-@task
 def untravelling():
     return range(1)
 
 
-@task
+@app.task
 def note(path, text):
     time.sleep(0.003)  # so long that a runner is given one at a time
     with open(path, "a") as file:
@@ -53,55 +61,55 @@ def note(path, text):
     return text
 
 
-@task(bind=True, max_retries=0)
+@app.task(bind=True)
 def hold(self, path):
     """Says that it runs, and does until the file is gone or it is cancelled."""
     note(path, os.getpid())
-    while os.path.exists(path) and not self.request.is_cancelled:
+    while os.path.exists(path) and not _is_cancelled():
         time.sleep(0.005)
     return self.request.id
 
 
-@task(bind=True, autoretry_for=(OSError,), retry_backoff=0.02)
+@app.task(bind=True, autoretry_for=(OSError,), default_retry_delay=0.02)
 def flaky(self, failures, error="os"):
     if self.request.retries < failures:
         raise OSError(f"try {self.request.retries}") if error == "os" else KeyError(error)
     return self.request.retries
 
 
-@task(bind=True, default_retry_delay=3600)
+@app.task(bind=True, default_retry_delay=3600)
 def insistent(self):
     raise self.retry(exc=ValueError(self.request.retries), countdown=0)
 
 
-@task(rate_limit="50/s")
+@app.task(rate_limit="50/s")
 def limited():
     return time.time()
 
 
-@task(time_limit=0.05)
+@app.task(time_limit=0.05)
 def deaf():
     time.sleep(3600)
 
 
-@task(bind=True, time_limit=0.05, default_retry_delay=0)
-def overrun(self, path):
-    note(path, self.request.retries)
-    while not self.request.is_cancelled:
-        time.sleep(0.005)
+def fail_until(path, count):
+    """Notes the time of each attempt."""
+    note(path, time.time())
+    if len(pathlib.Path(path).read_text().split()) < count:
+        raise OSError("not yet")
 
 
-@task
+@app.task
 def clock(*unused):
     return time.time()
 
 
-@task
+@app.task
 def rename(old, new):
     os.rename(old, new)
 
 
-@task
+@app.task
 def delegate(path):
     """Calls another task, and dies before an exit handler can run."""
     if not os.path.exists(path):
@@ -114,7 +122,7 @@ def call_note(path, text):
     note.delay(path, text)
 
 
-@task
+@app.task
 def die_once(path):
     if not os.path.exists(path):
         pathlib.Path(path).touch()
@@ -122,7 +130,7 @@ def die_once(path):
     return "alive"
 
 
-@task
+@app.task
 def squares(count):
     import tessera.array as da
 
@@ -137,17 +145,18 @@ class Detailed(OSError):
         self.extra, self.slotted, self.lock = extra, (1, b"\xff"), range(3)
 
 
-@task
+@app.task
 def break_down(extra):
     raise Detailed(5, extra=extra)
 
 
-@task
+@app.task
 def fibonacci(n):
-    return n if n < 2 else sum(r.get() for r in [fibonacci.delay(n - 1), fibonacci.delay(n - 2)])
+    parts = [fibonacci.delay(n - 1), fibonacci.delay(n - 2)] if n >= 2 else []
+    return sum(part.get(disable_sync_subtasks=False) for part in parts) if parts else n
 
 
-@task
+@app.task
 def run_program(path):
     """Starts a program in a session of its own, notes its pid, and waits for it."""
     child = subprocess.Popen(["sleep", "3600"], start_new_session=True)
@@ -155,13 +164,34 @@ def run_program(path):
     child.wait()
 
 
-@task
+@app.task
 def give_up_on_subtask(path):
     """Terminates a subtask that does not listen, and needs another subtask afterwards."""
     note(path, os.getpid())
     stubborn = run_program.delay(path + "-child")
     while not os.path.exists(path + "-child"):
-        with contextlib.suppress(TimeoutError):
-            stubborn.get(0.05)
+        with contextlib.suppress(exceptions.TimeoutError):
+            stubborn.get(0.05, disable_sync_subtasks=False)
     stubborn.revoke(terminate=True)
-    return add.delay(1, 2).get()
+    return add.delay(1, 2).get(disable_sync_subtasks=False)
+
+
+@app.task(time_limit=100)
+def bounded(x, y):
+    return x / y
+
+
+@app.task(bind=True)
+def replaced(self, x):
+    return self.replace(add.s(x, 100))
+
+
+@app.task
+def with_child(x):
+    add.delay(0, 0)
+    return x
+
+
+@app.task(name="routed", queue="elsewhere")
+def routed():
+    return "here"

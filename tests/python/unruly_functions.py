@@ -9,7 +9,6 @@ import threading
 import time
 
 import numpy as np
-from tessera import task
 
 LIFE = 120  # seconds, after which all of them end by themselves
 
@@ -84,18 +83,15 @@ def read(block, path):
     return pathlib.Path(path).read_bytes()
 
 
-@task
 def hoarding_task(megabytes, path):
     return float(hoard(1, megabytes, path))
 
 
-@task
 def sleeping_task(path):
     note(path, subprocess.Popen(["sleep", str(LIFE)]).pid)
     note(path)
     time.sleep(LIFE)
 
 
-@task
 def stalling_task(path):
     return stall(1, path)

@@ -27,6 +27,7 @@ AFTER_INPUTS, FINAL_LIMIT, CONFIRM = 1 << 63, 1 << 62, 1 << 61
 ANY_OUTCOME, DETACHED, HARD_LIMIT, CONFIRM_IF_AWAY = 1 << 60, 1 << 59, 1 << 58, 1 << 57
 OWNED = 1 << 56
 START_MS_MAX = OWNED - 1
+UINT32_MAX = 2**32 - 1
 
 CANCEL_GRACE_MS = 3000  # after which the runner of a call that ignores its interruption is killed
 
@@ -113,6 +114,18 @@ def _may_end_abruptly() -> bool:
     parent_process = getattr(sys.modules.get("multiprocessing"), "parent_process", None)
     is_child = parent_process is not None and parent_process() is not None
     return is_child or _core.request() is not None
+
+
+def retry_count(max_retries: int | None) -> int:
+    """Return the `retries` of a call. None means no limit."""
+    if max_retries is not None and max_retries < 0:
+        raise ValueError(f"max_retries must be at least 0, not {max_retries}")
+    return UINT32_MAX if max_retries is None else min(max_retries, UINT32_MAX)
+
+
+def options_of(*, priority: int = 0, max_retries: int = 0) -> Options:
+    """Return the options of a call that starts as soon as it can, and is retried without a pause."""
+    return priority, retry_count(max_retries), 0, 0, 0, 0
 
 
 @functools.lru_cache  # a tuple for each call would make the garbage collector run more often

@@ -12,8 +12,6 @@ from tessera._distributed.calls import pickled, threads
 from tessera._runtime.tickets import Keywords
 from tessera._serialize import pickling, registry
 from tessera._worker import plugins, sleeping
-from tessera.tasks import Retry, Task
-from tessera.tasks._task import REGISTERED, milliseconds
 
 STOP_FD = 3  # of engine/task/runner.h
 
@@ -21,10 +19,10 @@ STOP_FD = 3  # of engine/task/runner.h
 class Registration:
     """A function as the extension calls it."""
 
+    rate = 0.0
+
     def __init__(self, function: Callable[..., Any]) -> None:
-        self._run: Callable[..., Any] = function.run if isinstance(function, Task) else function
-        self._retried = function.autoretry_for if isinstance(function, Task) else (Exception,)
-        self.rate = function.rate if isinstance(function, Task) else 0.0
+        self._run = function
 
     def __call__(self, arguments: list[Any]) -> Any:
         threads.process.prepare()
@@ -36,12 +34,8 @@ class Registration:
 
     def judge(self, error: BaseException) -> tuple[bool, int, bytes]:
         """Whether the task may be retried, after which pause (0: the usual), and its message."""
-        may_retry = isinstance(error, (Retry, *self._retried))
-        pause = 0
-        if isinstance(error, Retry):
-            pause = 0 if error.countdown is None else max(1, milliseconds(error.countdown))
-            error = error.exc or error.__context__ or error
-        return may_retry, pause, threads.detailed_report_of(threads.without_own_frames(error))
+        report = threads.detailed_report_of(threads.without_own_frames(error))
+        return isinstance(error, Exception), 0, report
 
 
 def main(name: str, *modules: str) -> None:
@@ -52,13 +46,10 @@ def main(name: str, *modules: str) -> None:
         sleeping.install()
     for module in modules:
         registry.load(module)
-    functions = {
-        key: function
-        for key, function in registry.FUNCTIONS.items()
-        if not key.startswith("tessera.") and not isinstance(function, (Task, type))
-    }
     registrations = {
-        key: Registration(function) for key, function in (functions | REGISTERED).items()
+        key: Registration(function)
+        for key, function in registry.FUNCTIONS.items()
+        if not key.startswith("tessera.") and not isinstance(function, type)
     }
     celery = "tessera.celery" in sys.modules and importlib.import_module("tessera.celery._startup")
     if celery:

@@ -45,6 +45,7 @@ SHARED: list[tuple[Callable[..., Any], dict[str, Any]]] = [
     (_map, {"name": "celery.map"}),
     (_starmap, {"name": "celery.starmap"}),
     (lambda values: values, {"name": "celery.accumulate"}),
+    (_send.relay, {"name": _send.RELAY_TASK, "bind": True}),
 ]
 
 
@@ -336,7 +337,10 @@ class Celery(Configured):
         kwargs : dict, optional
             The keyword arguments of the task.
         **options
-            Options of `Task.apply_async`.
+            Options of `Task.apply_async`. With `queue="tessera.functions"`, the call goes to a task
+            in C or to a plain function of a worker's module. `max_retries` (0),
+            `default_retry_delay` (1 s), `retry_backoff` and `retry_backoff_max` then say how it is
+            retried.
 
         Returns
         -------

@@ -115,7 +115,7 @@ class Inspect:
             return [
                 {
                     "id": _ids.text_of(int(row["id"], 16)),
-                    "name": row["name"].rpartition("@")[0],
+                    "name": row["name"].rsplit("@", 1)[0],
                     "hostname": name,
                     "time_start": time.time() - row["seconds"],
                 }

@@ -7,6 +7,7 @@ import ctypes
 import datetime
 import functools
 import logging
+import math
 import os
 import signal
 import threading
@@ -16,7 +17,7 @@ from typing import Any
 
 from tessera import _core
 from tessera._distributed.calls import threads
-from tessera._runtime import clock
+from tessera._runtime import clock, tickets
 from tessera._util.tagged import Failure
 from tessera.celery import _content, _outcome, _send, _trace, exceptions, signals, states
 from tessera.celery._content import SCALARS
@@ -26,7 +27,6 @@ from tessera.celery._request import Context
 from tessera.celery._task import Task
 from tessera.celery.exceptions import SoftTimeLimitExceeded
 from tessera.celery.result import AsyncResult
-from tessera.tasks._task import UINT32_MAX, rate_of
 
 LOOK_SECONDS = 0.02
 
@@ -107,6 +107,15 @@ def _mapped(change: Any, feed: Any, shape: Any) -> Any:
 def _first_failure(value: Any) -> Failure | None:
     inner = map(_first_failure, value) if type(value) is list else ()
     return value if isinstance(value, Failure) else next(filter(None, inner), None)
+
+
+def rate_of(limit: str | float | None) -> float:
+    """Return the tasks per second for a rate such as "10/s", "100/m" or "5/h"."""
+    count, _, unit = str(limit or 0).partition("/")
+    rate = float(count) / {"": 1, "s": 1, "m": 60, "h": 3600}.get(unit, math.nan)
+    if not (rate == 0 or rate >= 1e-9):
+        raise ValueError(f'{limit!r} is not a rate such as "10/s", "100/m" or "5/h"')
+    return rate
 
 
 class Registration:
@@ -293,12 +302,41 @@ class Registration:
             when = error.when or 0
             is_moment = isinstance(when, (datetime.datetime, str))
             seconds = _send.timestamp(when) - time.time() if is_moment else when
-            verdict, pause = IS_RETRIED, min(max(1, int(1000 * seconds + 1)), UINT32_MAX)
+            verdict, pause = IS_RETRIED, min(max(1, int(1000 * seconds + 1)), tickets.UINT32_MAX)
             error = error.exc or error
         report = threads.detailed_report_of(threads.without_own_frames(error))
         if verdict == IS_RETRIED:
             report = b"\f" + report  # a report with this prefix is not logged
         return verdict, pause, report
+
+
+class BareRegistration(Registration):
+    """A task under its bare name, for C and for futures. They send no header, and open no envelope."""
+
+    def __init__(self, task: Task, queue: str) -> None:
+        super().__init__(task, queue)
+        self._pickles = False
+
+    def __call__(self, arguments: list[Any]) -> Any:
+        threads.process.prepare()
+        if arguments and type(arguments[-1]) is Envelope:
+            arguments[-1].pop("", None)  # a result that the call has only waited for
+        outcome = super().__call__(arguments)
+        if type(outcome) is not Envelope:
+            return outcome
+        return self._await(outcome["forward"]) if "forward" in outcome else outcome.get("value")
+
+    def _await(self, name: str) -> Any:
+        """Return the result of the task that has taken this one's place, or raise its failure."""
+        result = AsyncResult(name, app=self._task.app)
+        while (meta := result._settle()) is None:
+            if _core.request()[2]:  # type: ignore[index]
+                result.revoke(terminate=True)
+            result._pause(tickets.SLICE_SECONDS)
+        try:
+            return result.maybe_throw() if meta.state in states.READY_STATES else None
+        finally:
+            result.forget()
 
 
 class ErrbackRegistration:
@@ -332,4 +370,10 @@ def registrations_of(app: Any, queues: list[str]) -> dict[str, Any]:
         registrations[_send.function_name(_send.ERRBACK_TASK, queue)] = ErrbackRegistration(app)
         for name, task in app.tasks.items():
             registrations[_send.function_name(name, queue)] = Registration(task, queue)
+    for name, task in app.tasks.items():
+        # A route that cannot be followed is reported to those who call the task.
+        with contextlib.suppress(exceptions.NotSupported, exceptions.QueueNotFound):
+            queue = _send.usual_queue(task)
+            if queue in queues and queue != _send.FUNCTIONS and not name.startswith("celery."):
+                registrations[name] = BareRegistration(task, queue)
     return registrations

@@ -1,13 +1,15 @@
 # SPDX-License-Identifier: Apache-2.0
 """Task ids. The queue knows a task by a number of 64 bits, and Celery by any text.
 
-An id that is made here is a UUID that contains a random number. Any other id is hashed.
+An id that is made here is a UUID that contains a random number. Any other id is hashed. C and
+the command `tessera` write the number as 16 hexadecimal digits.
 """
 
 import array
 import contextlib
 import hashlib
 import os
+import re
 
 _CHECK = 0x9E3779B97F4A7C15
 _unused: list[int] = []
@@ -35,6 +37,11 @@ def number_of(text: str) -> int:
             return number
     digest = hashlib.blake2b(text.encode(errors="surrogatepass"), digest_size=8).digest()
     return int.from_bytes(digest, "little") or 1
+
+
+def number_in_hex(text: str) -> int:
+    """Return the number in an id as C writes it, or 0 if this is no such id."""
+    return int(text, 16) if re.fullmatch("[0-9a-f]{16}", text) else 0
 
 
 def uuid() -> str:

@@ -39,7 +39,8 @@ class AsyncResult:
     Parameters
     ----------
     id : str
-        The ID of the task. If the scheduler does not know it, the state is "PENDING".
+        The ID of the task, which may also come from `tess_ticket_detach` in C. If the scheduler
+        does not know it, the state is "PENDING".
     backend : object, optional
         Accepted for compatibility with Celery. It has no effect.
     app : Celery, optional
@@ -60,6 +61,7 @@ class AsyncResult:
 
     _id: str | None = None
     _is_confirmed = True
+    _is_bare = False  # the result is never an envelope
     _home: Any = None
     _handle: object = None
     _followed: int = 0  # the number of the task that has taken this one's place
@@ -112,8 +114,12 @@ class AsyncResult:
     def _open(self) -> object:
         """Return the handle of the task, or None. That of a parent process is closed."""
         handle = self._handle
-        if handle is None or _core.ticket_status(handle) == "TESS_ECLOSED":
-            self._attach(self._followed or self._number)
+        if handle is not None and _core.ticket_status(handle) != "TESS_ECLOSED":
+            return handle
+        if not self._attach(self._followed or self._number) and not self._followed:
+            number = _ids.number_in_hex(self._name)  # second, since a `task_id` may look the same
+            if number and self._attach(number):
+                self._followed = number
         return self._handle
 
     def _ticket(self) -> tickets.Ticket:

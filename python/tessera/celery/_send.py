@@ -4,6 +4,9 @@
 What only the worker needs travels in a *header*: a dict under the keyword "". A call without
 options has none. Its "feed" is the result that the task waits for: a ticket, or a list for a group.
 A task in a queue is the function "task@queue" of the scheduler.
+
+The queue FUNCTIONS stands for the functions that workers offer under their bare names, such as
+tasks in C. They take no header, and return no envelope.
 """
 
 import datetime
@@ -20,7 +23,14 @@ from tessera.celery._current import local, say_once
 from tessera.celery._settings import imported
 from tessera.celery.exceptions import EncodeError, NotSupported, OperationalError, QueueNotFound
 from tessera.celery.result import AsyncResult, ResultSet
-from tessera.tasks._task import UINT32_MAX, milliseconds
+
+FUNCTIONS = "tessera.functions"
+
+
+def milliseconds(seconds: float) -> int:
+    if not 0 <= 1000 * seconds <= tickets.UINT32_MAX:
+        raise ValueError(f"a duration must be from 0 seconds to 49 days, not {seconds} seconds")
+    return math.ceil(1000 * seconds)
 
 
 def function_name(task: str, queue: str) -> str:
@@ -84,21 +94,30 @@ def take_queue(conf: Any, options: dict[str, Any]) -> str:
     elif queue is None and exchange:
         raise NotSupported("exchanges: name a queue")
     name = str(getattr(queue, "name", queue) or key or conf.task_default_queue)
-    if not conf.task_create_missing_queues and name not in (*known, conf.task_default_queue):
+    is_known = name in (*known, conf.task_default_queue, FUNCTIONS)
+    if not is_known and not conf.task_create_missing_queues:
         raise QueueNotFound(f"Queue {name!r} missing from task_queues")
     return name
 
 
+def usual_queue(task: Any) -> str:
+    """Return the queue of a task's calls, without asking routers that look at the arguments."""
+    conf = task.app.conf
+    own = {key: value for key in OF_QUEUES if (value := getattr(task, key, None)) is not None}
+    route = route_of(conf, task.name, (), task) if is_static(conf) else {}
+    return take_queue(conf, route | own)
+
+
 ERRBACK_TASK = "celery.errback"
+RELAY_TASK = "celery.relay"
 
 # The worker decides about retries, and any time limit is final.
 FLAGS = tickets.FINAL_LIMIT | tickets.HARD_LIMIT | tickets.CONFIRM_IF_AWAY
 
 # Attributes of a task that are the defaults of its calls.
+OF_QUEUES = ("queue", "routing_key", "exchange")
 OF_TASKS = (
-    "queue",
-    "routing_key",
-    "exchange",
+    *OF_QUEUES,
     "priority",
     "expires",
     "serializer",
@@ -123,6 +142,8 @@ CARRIED = (
     "next",
     "body",
 )
+# Options that only a worker of Celery can carry out.
+NOT_FOR_FUNCTIONS = ("expires", "headers", "link", "link_error", "soft_time_limit")
 
 
 def timestamp(moment: Any) -> float:
@@ -176,7 +197,7 @@ def _take_header(options: dict[str, Any]) -> dict[str, Any]:
             if feed.parent is not None and ("link_error" in header or not feed.results):
                 header["before"] = _tickets_of(feed.parent)
     _take_times(options, header)
-    if header.get("soft_time_limit", 0) > header.get("time_limit", math.inf):
+    if header.get("soft_time_limit", -math.inf) > header.get("time_limit", math.inf):
         raise ValueError("soft_time_limit must be less than or equal to time_limit")
     return header
 
@@ -191,7 +212,8 @@ def queue_options(app: Any, header: Mapping[str, Any], is_kept: bool) -> tickets
     if priority and str(app.conf.broker_url).startswith(("redis", "sentinel")):
         priority = -priority  # with Redis, 0 is the highest
     start_ms = min(math.ceil(1000 * start), tickets.START_MS_MAX)
-    return priority, UINT32_MAX, 0, 0, milliseconds(header.get("time_limit", 0)), start_ms | flags
+    limit_ms = milliseconds(header.get("time_limit", 0))
+    return priority, *header.get("retrying", (tickets.UINT32_MAX, 0, 0)), limit_ms, start_ms | flags
 
 
 def call(
@@ -211,6 +233,56 @@ def call(
     return result
 
 
+def _gives_bare_values(feed: Any) -> bool:
+    if isinstance(feed, ResultSet):
+        return bool(feed.results) and all(map(_gives_bare_values, feed))
+    return bool(feed._is_bare)
+
+
+def _take_for_function(options: dict[str, Any], given: Mapping[str, Any]) -> dict[str, Any]:
+    """Return the header of a call in the queue FUNCTIONS. It never reaches the function."""
+    refused = [key for key in NOT_FOR_FUNCTIONS if options.get(key)]
+    if refused or options.get("serializer") == "pickle":
+        raise NotSupported(f"{', '.join(refused) or 'pickle'} in the queue {FUNCTIONS}")
+    options["serializer"] = "json"
+    # None means no limit, but resolved() drops it.
+    count = options.pop("max_retries", given.get("max_retries", 0))
+    delay, backoff = options.pop("default_retry_delay", 1), options.pop("retry_backoff", False)
+    most = milliseconds(options.pop("retry_backoff_max", 600) if backoff else delay)
+    retrying = tickets.retry_count(count), min(milliseconds(backoff or delay), most), most
+    is_direct = "feed" not in options or (
+        "is_fed" in options and _gives_bare_values(options["feed"])
+    )
+    return _take_header(options) | {"retrying": retrying, "is_direct": is_direct}
+
+
+def _submit_function(
+    app: Any, name: str, message: tuple[Any, Any, dict[str, Any]], is_kept: bool, number: int
+) -> AsyncResult:
+    """Submit a call in the queue FUNCTIONS.
+
+    A function can neither open an envelope nor wait for a result that it does not take. In those
+    cases, RELAY_TASK waits for the feed on a worker of Celery, and then calls the function.
+    """
+    args, kwargs, header = message
+    if header.pop("is_direct"):
+        header.pop("feed_ids", None)
+        args = [header["feed"], *args] if "feed" in header else args
+        result = call(app, name, args, kwargs, queue_options(app, header, is_kept), number)
+        result._is_bare = True
+        return result
+    own = {key: header.pop(key) for key in ("retrying", "time_limit") if key in header}
+    own["priority"] = header.get("priority", 0)
+    header["function"] = name, queue_options(app, own, is_kept)
+    return submit(app, RELAY_TASK, app.conf.task_default_queue, message, number)
+
+
+def relay(task: Any, /, *args: Any, **kwargs: Any) -> None:
+    """The body of RELAY_TASK. The function's result takes the place of its own."""
+    name, options = task.request._header["function"]
+    task.request._forward = call(task.app, name, args, kwargs, options)
+
+
 def submit(
     app: Any, name: str, queue: str, message: tuple[Any, Any, dict[str, Any]], number: int = 0
 ) -> AsyncResult:
@@ -220,6 +292,8 @@ def submit(
     """
     args, kwargs, header = message
     is_kept = not header.get("ignore_result") or header.get("is_input", False)
+    if queue == FUNCTIONS:
+        return _submit_function(app, name, message, is_kept, number)
     options = queue_options(app, header, is_kept)
     keywords = {**kwargs, "": header} if header else kwargs
     result = call(app, function_name(name, queue), args, keywords, options, number)
@@ -270,7 +344,8 @@ def send(
     app.finalize()
     app._announce()
     options = resolved(app, name, task, (args, kwargs), given)
-    queue, header = take_queue(app.conf, options), _take_header(options)
+    queue = take_queue(app.conf, options)
+    header = _take_for_function(options, given) if queue == FUNCTIONS else _take_header(options)
     number = _take_number(app, options, header)
     serializer = options.pop("serializer", app.conf.task_serializer)
     is_child = options.pop("add_to_parent", True)
@@ -307,9 +382,10 @@ def plan_of(task: Any) -> tuple[Any, ...] | None:
     if conf.task_always_eager or is_watched or not is_static(conf):
         return None
     options = resolved(app, task.name, task, ((), {}), {})
-    function = function_name(task.name, take_queue(conf, options))
-    if options != {"serializer": "json"} or task.ignore_result:
+    queue = take_queue(conf, options)
+    if options != {"serializer": "json"} or task.ignore_result or queue == FUNCTIONS:
         return None
+    function = function_name(task.name, queue)
     app._announce()
     is_usual = getattr(app.send_task, "__module__", None) == "tessera.celery._app"
     return (app, function, queue_options(app, {}, True), app.send_task) if is_usual else None

@@ -182,6 +182,11 @@ class Task(Handlers, Signatures):
         return _checker(self._body, self.name.rpartition(".")[2])
 
     @property
+    def _tessera_task(self) -> Any:
+        """The name under which a client submits it as a future."""
+        return self.name
+
+    @property
     def _hides_errors(self) -> bool:
         return self.ignore_result and not self.store_errors_even_if_ignored
 

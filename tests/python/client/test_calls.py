@@ -18,7 +18,7 @@ from calling import LARGE, LOCAL, OFFERED, held_bytes
 from daemons import PATIENCE, Daemons, until
 from numpy.testing import assert_array_equal as same
 from places import Source
-from tessera import delayed, tasks
+from tessera import delayed
 from tessera._graph import staging
 from tessera.diagnostics import ProgressBar
 from tessera.distributed import Client, Event, LocalCluster, Lock, futures_of, get_worker
@@ -178,12 +178,16 @@ def test_tasks_by_name_and_other_calls_feed_each_other(tmp_path):
         daemons.worker("--allow-pickle", "--name", "open")
         with Client(daemons.file, timeout=PATIENCE) as client:
             client.wait_for_workers(2)
-            named = offered.add.delay(1, 2)
+            named = client.submit(offered.add, 1, 2)
             pickled = client.map(lambda a, b: [a * b, get_worker().name], [named] * 20, range(20))
             assert {name for _, name in client.gather(pickled)} == {"open"}
-            assert offered.add.delay(pickled[2], [0]).get(PATIENCE) == [6, "open", 0]
-            failed = tasks.send_task(offered.add.name, (client.submit(lambda: 1 / 0), 1))
-            assert isinstance(failed.get(PATIENCE, propagate=False), ZeroDivisionError)
+            assert client.submit(offered.add.name, pickled[2], [0]).result(PATIENCE) == [
+                6,
+                "open",
+                0,
+            ]
+            failed = client.submit(offered.add.name, client.submit(lambda: 1 / 0), 1)
+            assert isinstance(failed.exception(PATIENCE), ZeroDivisionError)
 
 
 @pytest.mark.direct

@@ -12,12 +12,14 @@ from daemons import PATIENCE, Daemons, until
 
 MODULE = """
 import os, subprocess, time
-from tessera import task
+from tessera.celery import Celery
 
-@task
+app = Celery("chores")
+
+@app.task
 def add(x, y): return x + y
 
-@task
+@app.task
 def command(path): subprocess.run(["sh", "-c", f"touch {path}; exec sleep 999"])
 
 def hold(value, path):
@@ -29,7 +31,7 @@ def hold(value, path):
 FORKING = """
 import os, sys, threading, chores, tessera.array as da
 from tessera.distributed import Client, default_client, wait
-from tessera.tasks import AsyncResult
+from tessera.celery.result import AsyncResult
 
 client = Client({arguments})
 x = da.arange(10, chunks=3)
@@ -42,7 +44,7 @@ late = chores.add.apply_async((1, 2), countdown=999)
 pending[0].add_done_callback(id)
 
 def child(uses_client):
-    for wait_for in (pending[0].result, pending[1].result, late.get):
+    for wait_for in (pending[0].result, pending[1].result):
         try:
             wait_for()
         except Exception as error:
@@ -50,6 +52,7 @@ def child(uses_client):
         else:
             raise AssertionError
     assert len(wait(pending).done) == 2
+    assert (late.state, result.get()) == ("PENDING", 3)  # results of tasks connect again
     called = threading.Event()
     pending[0].add_done_callback(lambda _: called.set())
     called.wait()

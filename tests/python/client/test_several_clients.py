@@ -228,8 +228,8 @@ api.fire_and_forget(client.submit(lambda _: bytes(2**22), client.submit(held, lo
 def test_the_tasks_of_a_killed_program_still_run(shared):
     shared.open()
     colleague = shared.colleague("""
-from tessera import tasks
-sent = tasks.send_task("nobody.offers_this", ())
+from tessera.celery import Celery
+sent = Celery().send_task("nobody.offers_this")
 client.map("nobody.offers_this", range(5))
 api.Variable("v").set(1)
 """)

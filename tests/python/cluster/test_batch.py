@@ -16,7 +16,6 @@ from daemons import PATIENCE, until
 from tessera import config, jobqueue
 from tessera._distributed.slurm import commands, control
 from tessera.distributed import Client, SLURMCluster
-from tessera.tasks import TaskError
 
 # A job is queued while the file `hold` exists, and has a file NUMBER.job until it ends. The file
 # `state` overrides what squeue says of job 1; if it is empty, the job is not listed.
@@ -215,7 +214,7 @@ def test_work_fails_with_the_reason_why_no_worker_comes(site):
             client.wait_for_workers(1, PATIENCE)
         (site / "refuse").unlink()
         cluster.scale(3)
-        with pytest.raises(TaskError, match=r"slurm-\d.out ends with:\nno such module"):
+        with pytest.raises(RuntimeError, match=r"slurm-\d.out ends with:\nno such module"):
             client.submit(abs, 1).result(PATIENCE)
 
 

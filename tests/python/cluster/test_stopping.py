@@ -7,10 +7,11 @@ from concurrent.futures import CancelledError
 
 import pytest
 import tessera.array as da
+from by_name import app, id_in_queue, step
 from daemons import PATIENCE, Daemons, until
+from tessera import _core
 from tessera.distributed import Client
 from tessera.messages import receive, send
-from tessera.tasks import send_task
 
 MODULE = """
 import os, time
@@ -53,9 +54,9 @@ def test_cancel_ends_one_job_and_tells_its_client(idle):
 
 
 def test_purge_drops_matching_tasks_and_spares_messages(idle):
-    first = send_task("a@celery")
-    dropped = [first, send_task("b@celery", (first,)), send_task("a@celery", countdown=999)]
-    assert send_task("a").id
+    second = (step("a@celery") | step("b@celery"))()
+    dropped = [second.parent, second, app.send_task("a@celery", countdown=999)]
+    assert app.send_task("a").id
     send(7, "box@celery")
     assert json.loads(idle.tessera("purge", "--function=*@celery", "--json")) == {"purged": 3}
     assert [one.state for one in dropped] == 3 * ["REVOKED"]
@@ -66,12 +67,12 @@ def test_purge_drops_matching_tasks_and_spares_messages(idle):
 
 def test_a_restart_brings_nothing_back(idle):
     future = idle.client.compute(da.ones(4).sum())
-    task = send_task("a")
+    task = app.send_task("a")
     until(lambda: idle.status()["jobs"] and waiting(idle))
     assert idle.tessera("cancel", "--all", "--error=no luck") == "cancelled 1 job and 1 task\n"
     assert "no luck" in str(future.exception(PATIENCE))
     assert "no luck" in str(task.get(PATIENCE, propagate=False))
-    assert send_task("purged").id and send_task("kept").id
+    assert app.send_task("purged").id and app.send_task("kept").id
     idle.tessera("purge", "--function=p*")
     idle.started[0].kill()
     idle.started[0].wait()
@@ -83,18 +84,19 @@ def test_cancel_terminates_a_running_task_and_purge_does_not(idle):
     (idle.room / "holding.py").write_text(MODULE)
     idle.worker("--python-module", idle.room / "holding.py")
     paths = [idle.room / name for name in "abc"]
-    results = [send_task("holding.hold", (str(path),)) for path in paths]
+    results = [app.send_task("holding.hold", (str(path),)) for path in paths]
     until(paths[0].exists)
-    assert idle.tessera("cancel", results[0].id) == "cancelled 1 task\n"
+    assert idle.tessera("cancel", id_in_queue(results[0])) == "cancelled 1 task\n"
     until(lambda: not os.path.exists(f"/proc/{paths[0].read_text()}"))
     until(paths[1].exists)
     assert idle.tessera("purge") == "purged 1 task\n"
     paths[1].unlink()
     assert results[1].get(PATIENCE) == "released"
     assert [one.state for one in results] == ["REVOKED", "SUCCESS", "REVOKED"]
-    last = send_task("holding.hold", (str(paths[2]),))
+    last = app.send_task("holding.hold", (str(paths[2]),))
     until(paths[2].exists)
-    last.revoke()
+    _core.ticket_cancel(last._handle)  # as tess_ticket_cancel(), which lets the function go on
+    until(last.ready)
     assert last.state == "REVOKED"
     assert idle.tessera("cancel", "--function=other.*") == "cancelled 0 tasks\n"
     assert idle.tessera("cancel", "--all") == "cancelled 0 jobs and 1 task\n"
@@ -102,7 +104,7 @@ def test_cancel_terminates_a_running_task_and_purge_does_not(idle):
 
 
 def test_mistakes_end_nothing(idle):
-    assert send_task("a").id
+    assert app.send_task("a").id
     for words, text in ((["9"], "no job 9"), (["--task", 16 * "f"], "no task " + 16 * "f")):
         done = idle.run("tessera", "cancel", *words, "--timeout", PATIENCE)
         assert done.returncode == 1

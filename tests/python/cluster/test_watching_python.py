@@ -13,11 +13,11 @@ import browser
 import numpy as np
 import pytest
 import tessera.array as da
+from by_name import app, id_in_queue, step
 from daemons import PATIENCE, Daemons, until
 from tessera import delayed
 from tessera._distributed.calls import threads
 from tessera.distributed import Client
-from tessera.tasks import send_task
 
 pytestmark = pytest.mark.usefixtures("untranslated")
 
@@ -51,7 +51,7 @@ def cluster(tmp_path_factory):
         daemons.scheduler()
         daemons.worker("--name=w", "--allow-pickle", "--python-module", daemons.room / "shown.py")
         with Client(daemons.file, timeout=PATIENCE, allow_pickle=True) as daemons.client:
-            send_task("shown.quick").get(PATIENCE)
+            app.send_task("shown.quick").get(PATIENCE)
             yield daemons
 
 
@@ -100,7 +100,7 @@ def test_a_long_chain_has_a_short_name():
 
 def test_the_stream_has_each_task_of_the_queue_once(cluster):
     before = sum(span[5] for span in spans_of(cluster, "shown.quick"))
-    for result in [send_task("shown.quick") for _ in range(3000)]:
+    for result in [app.send_task("shown.quick") for _ in range(3000)]:
         result.get(PATIENCE)
     spans = spans_of(cluster, "shown.quick")
     assert sum(span[5] for span in spans) == before + 3000
@@ -115,7 +115,7 @@ def test_the_stream_has_each_task_of_the_queue_once(cluster):
 
 def test_a_running_task_and_what_it_takes_are_shown(cluster):
     path = cluster.room / "held"
-    result = send_task("shown.hold", (str(path),))
+    result = app.send_task("shown.hold", (str(path),))
     until(path.exists)
     until(lambda: cluster.status()["workers"][0]["runner_bytes"] > 2**26)
     (worker,) = until(lambda: [w for w in cluster.status()["workers"] if w["cpu_seconds"] > 0.4])
@@ -123,9 +123,9 @@ def test_a_running_task_and_what_it_takes_are_shown(cluster):
     text, metrics = cluster.tessera("status"), cluster.tessera("metrics")
     path.unlink()
     assert task.pop("seconds") > 0
-    assert task == {"id": result.id, "name": "shown.hold", "worker": "w"}
+    assert task == {"id": id_in_queue(result), "name": "shown.hold", "worker": "w"}
     assert worker["process_bytes"] > worker["memory_bytes"]
-    assert re.search(rf"{result.id} .* shown.hold +w\n", text)
+    assert re.search(rf"{id_in_queue(result)} .* shown.hold +w\n", text)
     assert float(re.search(r"runner_memory_bytes{.*} (.*)", metrics)[1]) > 2**26
     assert float(re.search(r"cpu_seconds_total{.*} (.*)", metrics)[1]) > 0.4
     result.get(PATIENCE)
@@ -142,10 +142,11 @@ def test_a_pickled_call_is_cancelled_by_its_name(cluster):
 
 
 def test_a_failed_task_shows_its_traceback_and_nothing_of_its_caller_s(cluster):
-    result = send_task("shown.fail", (HOSTILE,))
-    send_task("shown.quick", (result,)).get(PATIENCE, propagate=False)
+    last = (step("shown.fail", HOSTILE) | step("shown.quick"))()
+    last.get(PATIENCE, propagate=False)
+    name = id_in_queue(last.parent)
     failure = cluster.status()["failures"][0]
-    assert (failure["kind"], failure["id"], failure["worker"]) == ("task", result.id, "w")
+    assert (failure["kind"], failure["id"], failure["worker"]) == ("task", name, "w")
     assert failure["error"] == f"raised builtins:ValueError: {SHOWN}"
     assert re.findall(r", in (\w+)", failure["traceback"]) == ["fail", "inner"]
     assert failure["traceback"].endswith(f"ValueError: {SHOWN}\n")
@@ -153,7 +154,7 @@ def test_a_failed_task_shows_its_traceback_and_nothing_of_its_caller_s(cluster):
         text = cluster.tessera(command)
         assert "in inner\n" in text
         assert "\x1b" not in text
-    assert json.loads(cluster.tessera("failures", "--json"))[0]["id"] == result.id
+    assert json.loads(cluster.tessera("failures", "--json"))[0]["id"] == name
     cluster.client.submit(named("divide", lambda: 1 / 0)).exception(PATIENCE)
     failure = cluster.status()["failures"][0]
     assert failure["name"] == "divide"
@@ -167,7 +168,7 @@ def test_an_outcome_that_is_only_for_its_caller_is_not_listed(cluster):
     runner = threads.Worker("own", cluster.file, {"end_with": threads.Registration(end_with)})
     runner._add_thread()
     for text in (b"shown \xff\fhidden", b"\fhidden"):
-        send_task("end_with", (text,)).get(PATIENCE, propagate=False)
+        app.send_task("end_with", (text,)).get(PATIENCE, propagate=False)
     runner._close()
     failures = [row for row in cluster.status()["failures"] if row["name"] == "end_with"]
     assert [(row["error"], row["traceback"]) for row in failures] == [("shown \ufffd", None)]
@@ -193,7 +194,7 @@ def test_failures_are_bounded(cluster):
     for number in range(22):
         cluster.client.submit(named(f"f{number}", lambda: 1 / 0)).exception(PATIENCE)
     for _ in range(9):
-        send_task("shown.fall", (200,)).get(PATIENCE, propagate=False)
+        app.send_task("shown.fall", (200,)).get(PATIENCE, propagate=False)
     failures = cluster.status()["failures"]
     names = 5 * ["shown.fall"] + [f"f{number}" for number in range(21, 6, -1)]
     assert [failure["name"] for failure in failures] == names
@@ -206,7 +207,7 @@ def test_failures_in_a_browser(cluster, tmp_path):
     def text_of(name):
         return page.value(f"document.getElementById('{name}')?.innerText") or ""
 
-    send_task("shown.fail", (HOSTILE,)).get(PATIENCE, propagate=False)
+    app.send_task("shown.fail", (HOSTILE,)).get(PATIENCE, propagate=False)
     with browser.Browser(tmp_path) as page:
         page.look(360, "light")
         page.call("Page.navigate", url=cluster.status()["page"])

@@ -55,7 +55,6 @@ DOCUMENTED = [
     "tessera.jobqueue",
     "tessera.messages",
     "tessera.mpi.MPI",
-    "tessera.tasks",
     "tessera.utils",
     "tessera.worker",
     "tessera.xarray",

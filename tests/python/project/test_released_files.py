@@ -14,7 +14,6 @@ import ctypes
 import json
 import pathlib
 import subprocess
-from concurrent.futures import CancelledError
 
 import folders
 import numpy as np
@@ -25,7 +24,8 @@ import tessera.array as da
 import xarray as xr
 import zarr
 from daemons import PATIENCE, Daemons
-from tessera import messages, tasks
+from tessera import messages
+from tessera.celery.exceptions import TaskRevokedError
 from tessera.distributed import Client
 
 ARCHIVE = folders.SOURCE / "tests/cluster/stored/ca1f09a.tar.gz"
@@ -111,14 +111,14 @@ def test_a_job_writes_by_a_stored_recipe(cluster):
 
 def test_the_task_journal_has_results_calls_and_messages(cluster):
     def get(name):
-        return tasks.AsyncResult(cluster.ids["tasks"][name]).get(PATIENCE)
+        return offered.app.AsyncResult(cluster.ids["tasks"][name]).get(PATIENCE)
 
     args, kwargs = get("finished")
     assert args == (None, True, -(2**40), 1.5, 2j, "ä", b"\0x", [1, (2,)])
     np.testing.assert_array_equal(kwargs["k"]["a"], np.arange(3, dtype="i2"), strict=True)
     with pytest.raises(offered.Refusal, match="it will not"):
         get("failed")
-    with pytest.raises(CancelledError):
+    with pytest.raises(TaskRevokedError):
         get("revoked")
     assert (get("waiting"), get("chord"), get("retried")) == (3 + 4, 4 * 3 + 6, 2)
     assert messages.lookup("name", timeout=0) == {"a": (1.5, b"x")}

@@ -23,7 +23,6 @@ import numpy as np
 import pytest
 import tessera.array as da
 from daemons import PATIENCE, Daemons, until
-from tessera import tasks
 from tessera.celery._beat import Beat
 from tessera.distributed import Client
 
@@ -80,7 +79,7 @@ def test_a_queued_call_runs(daemons, name, expected):
 def test_a_failed_task_raises_its_exception(daemons):
     failed = json.loads((daemons.room / "ids.json").read_text())["failed"]
     with Client(daemons.file, timeout=PATIENCE), pytest.raises(FileNotFoundError) as caught:
-        tasks.AsyncResult(failed).get(PATIENCE)
+        work.app.AsyncResult(failed).get(PATIENCE)
     assert type(caught.value).__name__ == "MissingStoreError"
 
 

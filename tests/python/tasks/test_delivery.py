@@ -6,11 +6,11 @@ import subprocess
 import sys
 import time
 
+import by_name
 import folders
 import offered_tasks as offered
 import pytest
 from daemons import PATIENCE, Daemons, until
-from tessera import tasks
 from tessera.distributed import Client
 
 MODULE = ("--python-module", offered.__file__)
@@ -78,20 +78,22 @@ def test_a_call_by_a_task_outlives_its_runner(cluster, tmp_path):
 
 
 def test_a_full_queue_is_reported(tmp_path):
-    call = "echo.delay(bytes(2 << 20))"
+    call = "clock.delay(bytes(2 << 20))"
+    connect = "clock.delay().id"  # until then, a call waits for the scheduler's reply
     with Daemons(tmp_path) as daemons:
         daemons.scheduler("--queue-limit=1MiB")
         for unseen in (call, f"held = {call}"):
-            done = program(daemons, unseen, "print('end')")
+            done = program(daemons, connect, unseen, "print('end')")
             assert (done.returncode, done.stdout) == (1, "end\n")
             assert "1 call was not delivered: the scheduler's queue is full" in done.stderr
-        assert program(daemons, call, "raise SystemExit(7)").returncode == 7
+        assert program(daemons, connect, call, "raise SystemExit(7)").returncode == 7
         done = program(
             daemons,
+            connect,
             f"for refused in (lambda: {call}.id, lambda: {call}):",
             "    try: refused()",
             "    except RuntimeError as error: print('queue is full' in str(error))",
-            "echo.delay()",
+            "clock.delay()",
         )
         assert (done.returncode, done.stdout, done.stderr) == (0, "True\nTrue\n", "")
 
@@ -150,7 +152,7 @@ def test_a_dead_scheduler_is_reported(tmp_path):
             "count = 0",
             "try:",
             "    while True: add.delay(1, 1); count += 1; time.sleep(0.1)",
-            "except ConnectionError: print(count, end='')",
+            "except exceptions.OperationalError: print(count, end='')",
         )
     assert done.returncode == 1
     assert f"{done.stdout} calls were not delivered: the scheduler does not answer" in done.stderr
@@ -163,20 +165,25 @@ def test_a_result_is_known_at_the_first_look(cluster):
     bad.get(PATIENCE, propagate=False)
     del good, bad
     for _ in range(10):
-        assert tasks.AsyncResult(names[0]).result == large
-        assert tasks.AsyncResult(names[0]).ready()
-        assert tasks.AsyncResult(names[0]).state == "SUCCESS"
-        assert tasks.AsyncResult(names[1]).failed()
-        assert "it will not" in tasks.AsyncResult(names[1]).traceback
+        assert offered.app.AsyncResult(names[0]).result == large
+        assert offered.app.AsyncResult(names[0]).ready()
+        assert offered.app.AsyncResult(names[0]).state == "SUCCESS"
+        assert offered.app.AsyncResult(names[1]).failed()
+        assert "it will not" in offered.app.AsyncResult(names[1]).traceback
 
 
-def test_a_failure_is_logged_with_its_traceback(cluster):
-    result = offered.flaky.apply_async((9,), max_retries=1)
+def test_a_failure_is_logged_with_its_traceback(cluster, tmp_path):
+    name, args = "offered_tasks.fail_until", (str(tmp_path / "log"), 9)
+    result = by_name.app.send_task(name, args, max_retries=1, default_retry_delay=0)
     result.get(PATIENCE, propagate=False)
     rows = [json.loads(line) for line in (cluster.room / "log").read_text().splitlines()]
-    rows = [row for row in rows if f"name={offered.flaky.name} id={result.id}" in row["text"]]
-    heads = [(row["event"], row["text"][-14:]) for row in rows if row["event"] != "task traceback"]
-    assert heads == [("task will be retried", "OSError: try 0"), ("task failed", "OSError: try 1")]
+    label = f"name={name} id={by_name.id_in_queue(result)}"
+    rows = [row for row in rows if label in row["text"]]
+    heads = [(row["event"], row["text"][-16:]) for row in rows if row["event"] != "task traceback"]
+    assert heads == [
+        ("task will be retried", "OSError: not yet"),
+        ("task failed", "OSError: not yet"),
+    ]
     assert any("offered_tasks.py" in row["text"] for row in rows)
 
 
@@ -184,18 +191,18 @@ def test_a_result_expires_only_when_its_caller_has_let_go(tmp_path):
     with Daemons(tmp_path) as daemons:
         daemons.scheduler("--result-lease=50ms")
         daemons.worker(*MODULE)
-        with Client(daemons.file, timeout=PATIENCE):
+        with Client(daemons.file, timeout=PATIENCE) as client:
             held = offered.add.delay(1, 2)
             name = held.id
             held.get(PATIENCE)
             time.sleep(0.2)
-            assert offered.add.delay(held, 1).get(PATIENCE) == 4
+            assert client.submit(offered.add, held._ticket(), 1).result(PATIENCE) == 4
             del held
             until(
                 lambda: (
                     offered.add.delay(0, 0).get()
                     or time.sleep(0.2)
-                    or tasks.AsyncResult(name).failed()
+                    or offered.app.AsyncResult(name).state == "PENDING"
                 )
             )
 

@@ -13,8 +13,8 @@ from concurrent.futures import CancelledError
 import offered_tasks as offered
 import pytest
 from daemons import PATIENCE, Daemons, until
-from tessera import messages, tasks
-from tessera._runtime import tickets
+from tessera import messages
+from tessera.celery import exceptions
 from tessera.distributed import Client, get_client
 
 BERLIN = zoneinfo.ZoneInfo("Europe/Berlin")
@@ -45,22 +45,23 @@ def client(tmp_path_factory):
 
 
 def test_types_of_the_standard_library_travel(client):
-    assert repr(offered.echo.delay(*VALUES).get(PATIENCE)[0]) == repr(tuple(VALUES))
+    assert repr(client.submit(offered.echo, *VALUES).result(PATIENCE)[0]) == repr(tuple(VALUES))
     messages.send(VALUES, "types")
     assert repr(messages.receive("types", PATIENCE)) == repr(VALUES)
     with pytest.raises(TypeError, match="a Day cannot be sent"):
-        offered.echo.delay(type("Day", (datetime.date,), {})(2020, 1, 2))
+        client.submit(offered.echo, type("Day", (datetime.date,), {})(2020, 1, 2))
 
 
 def test_exception_keeps_its_attributes(client):
-    for error in (
-        offered.break_down.delay(VALUES).get(PATIENCE, propagate=False),
-        client.submit(offered.break_down, VALUES).exception(PATIENCE),
+    plain = VALUES[:8]  # Celery's serializer would change the keys of dicts
+    for error, extra in (
+        (offered.break_down.delay(plain).get(PATIENCE, propagate=False), plain),
+        (client.submit(offered.break_down, VALUES).exception(PATIENCE), VALUES),
     ):
         assert type(error) is offered.Detailed
         assert str(error) == str(offered.Detailed(5, extra=None))
         assert (error.errno, error.filename, error.slotted) == (5, "a file", (1, b"\xff"))
-        assert (repr(error.extra), error.lock) == (repr(VALUES), "range(0, 3)")
+        assert (repr(error.extra), error.lock) == (repr(extra), "range(0, 3)")
 
 
 def test_large_attribute_is_cut_and_the_others_stay(client):
@@ -96,8 +97,11 @@ def test_stopped_task_takes_its_programs_along(client, tmp_path, how):
         result.revoke(terminate=True)
     if how == "cancel":
         assert result.cancel()
-    with pytest.raises(tasks.TimeLimitExceeded if limit else CancelledError):
-        tickets.Ticket.outcome(result, PATIENCE)
+        with pytest.raises(CancelledError):
+            result.result(PATIENCE)
+    else:
+        with pytest.raises(exceptions.TimeLimitExceeded if limit else exceptions.TaskRevokedError):
+            result.get(PATIENCE)
     until(lambda: has_ended(pid))
     assert offered.add.delay(1, 2).get(PATIENCE) == 3
 
@@ -119,7 +123,7 @@ def test_failures_are_counted_after_the_runner_was_replaced(tmp_path):
             late.get(PATIENCE, propagate=False)
             assert offered.add.delay(1, 2).get(PATIENCE) == 3
             failed = {row["name"]: row["failed"] for row in own.scheduler_info()["functions"]}
-            assert failed[offered.run_program.name] == 1
+            assert failed[f"{offered.run_program.name}@celery"] == 1
 
 
 def test_cancelled_call_spares_the_call_that_submitted_it(tmp_path):

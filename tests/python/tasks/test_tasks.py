@@ -2,7 +2,6 @@
 """The task queue under the names of Celery and of Dask, on real daemons. Times are only ever
 bounded from below."""
 
-import functools
 import math
 import operator
 import os
@@ -11,16 +10,19 @@ import signal
 import subprocess
 import sys
 import time
-from concurrent.futures import CancelledError
 
+import by_name
 import folders
 import numpy as np
 import offered_tasks as offered
 import pytest
 import tessera.array as da
 from daemons import PATIENCE, Daemons, until
-from offered_tasks import add, echo, hold, note, total
-from tessera import chain, chord, group, messages, task, tasks
+from offered_tasks import add, app, echo, hold, note, total
+from tessera import _core, messages
+from tessera.celery import chain, chord, exceptions, group
+from tessera.celery._execution import rate_of
+from tessera.celery.result import ResultSet
 from tessera.distributed import Client, as_completed, wait
 
 MODULE = ("--python-module", offered.__file__)
@@ -38,6 +40,10 @@ def cluster(tmp_path_factory):
 
 def get(result):
     return result.get(timeout=PATIENCE)
+
+
+def echoed(cluster, /, *args, **kwargs):
+    return cluster.client.submit(echo, *args, **kwargs).result(PATIENCE)
 
 
 def holding(path):
@@ -62,15 +68,15 @@ def test_values_come_back_as_they_went(cluster):
     assert get(add.delay(4, 4)) == add(4, 4) == 8
     args = (None, True, -(2**63), 2**63, -(7**99), -0.0, math.inf, "", "é\0😀", b"\xff\0", [], ())
     kwargs = {"self": [(1, {2: [3]})], "map": {(1, 2): None, "": {}}}
-    assert repr(get(echo.delay(*args, **kwargs))) == repr((args, kwargs))
-    assert get(echo.delay({"last": 1 + 2j})) == (({"last": 1 + 2j},), {})
+    assert repr(echoed(cluster, *args, **kwargs)) == repr((args, kwargs))
+    assert echoed(cluster, {"last": 1 + 2j}) == (({"last": 1 + 2j},), {})
 
 
 @pytest.mark.parametrize("dtype", [*"?bBhHiIlLefdFD", ">i4"])
 def test_arrays_of_numpy_travel(cluster, dtype):
     whole = np.arange(24).astype(dtype).reshape(2, 3, 4)
     arrays = (whole, whole.T[::-2], whole[:, :0], whole[1, 1, 1])
-    for sent, back in zip(arrays, get(echo.delay(*arrays))[0], strict=True):
+    for sent, back in zip(arrays, echoed(cluster, *arrays)[0], strict=True):
         np.testing.assert_array_equal(back, sent.astype(sent.dtype.name), strict=True)
 
 
@@ -79,16 +85,18 @@ def test_what_cannot_travel_is_refused_at_once(cluster):
     endless.append(endless)
     for value in (object(), len, np.array(["a"]), np.ma.array([1]), np.eye(2).view(np.matrix)):
         with pytest.raises(TypeError):
-            echo.delay(value)
+            echoed(cluster, value)
     with pytest.raises(ValueError, match="nested"):
-        echo.delay(endless)
+        echoed(cluster, endless)
     with pytest.raises(RuntimeError, match="32 MiB"):
-        echo.delay(bytes(33 << 20))
+        echoed(cluster, bytes(33 << 20))
     with pytest.raises(TypeError, match="a range cannot be sent"):
-        get(offered.untravelling.delay())
-    for options in ({"rate_limit": "3/week"}, {"time_limit": -1}, {"max_retries": -1}):
-        with pytest.raises(ValueError, match=r"is not a rate|must be (from 0 s|at least 0)"):
-            task(**options)(len)
+        cluster.client.submit(offered.untravelling).result(PATIENCE)
+    for options in ({"time_limit": -1}, {"max_retries": -1}):
+        with pytest.raises(ValueError, match=r"must be (from 0 s|at least 0)"):
+            by_name.app.send_task("total", **options)
+    with pytest.raises(ValueError, match="is not a rate"):
+        rate_of("3/week")
 
 
 def test_a_failure_has_its_class_and_the_traceback_of_the_worker(cluster):
@@ -100,34 +108,31 @@ def test_a_failure_has_its_class_and_the_traceback_of_the_worker(cluster):
     assert (result.state, result.failed(), type(result.result)) == ("FAILURE", 1, offered.Refusal)
 
 
-def test_groups_chains_chords_and_maps(cluster):
+def test_groups_chains_and_chords(cluster):
     assert get(chain(add.s(1, 2), add.s(3), group(add.s(10), add.s(20)), total.s())()) == 42
-    assert get(functools.reduce(operator.or_, [add.s(1)] * 200)(0)) == 200
-    assert get(chord(add.s(i, i) for i in range(100))(tasks.signature("total"))) == 9900
+    assert get(chain([add.s(1)] * 200)(0)) == 200
+    assert get(chord(add.s(i, i) for i in range(100))(app.signature("total"))) == 9900
     assert get(chord([], total.s())()) == 0
     assert get((add.s(1, 1) | add.si(5, 5))()) == 10
-    assert get(add.starmap((i, 1) for i in range(10_000))()) == list(range(1, 10_001))
+    results = [add.delay(i, 1) for i in range(10_000)]
+    assert list(map(get, results)) == list(range(1, 10_001))
 
 
-def test_retries_are_counted_and_wait_longer_each_time(cluster):
-    start = time.monotonic()
+def test_retries_are_counted(cluster):
     assert get(offered.flaky.delay(3)) == 3
-    assert time.monotonic() - start >= 0.02 + 0.04 + 0.08
-    with pytest.raises(OSError, match="try 1"):
-        get(offered.flaky.apply_async((9,), max_retries=1))
+    with pytest.raises(OSError, match="try 3"):
+        get(offered.flaky.delay(9))
     with pytest.raises(KeyError, match="other"):
         get(offered.flaky.delay(1, "other"))
     with pytest.raises(ValueError, match=r"^3"):
         get(offered.insistent.delay())
 
 
-def test_a_time_limit_is_retried_only_on_request(cluster, tmp_path):
-    for options, tries in (({}, ["0"]), ({"max_retries": 1}, ["0", "1"])):
-        log = tmp_path / str(len(tries))
-        with pytest.raises(tasks.TimeLimitExceeded):
-            get(offered.overrun.apply_async((str(log),), **options))
-        get(add.delay(0, 0))  # the one runner has ended the last try
-        assert log.read_text().split() == tries
+def test_the_queue_waits_longer_before_each_retry(cluster, tmp_path):
+    log, options = tmp_path / "log", {"max_retries": 3, "retry_backoff": 0.02}
+    get(by_name.app.send_task("offered_tasks.fail_until", (str(log), 4), **options))
+    times = [float(word) for word in log.read_text().split()]
+    assert (np.diff(times) >= [0.02, 0.04, 0.08]).all()
 
 
 def test_an_os_error_keeps_its_number_and_names(cluster):
@@ -140,8 +145,7 @@ def test_an_os_error_keeps_its_number_and_names(cluster):
 
 
 def test_a_countdown_in_a_chain_follows_the_step_before(cluster):
-    step = offered.clock.s()
-    step.set(countdown=0.2)
+    step = offered.clock.s().set(countdown=0.2)
     start = time.time()
     assert get(chain(step, step, step)()) - start > 0.59
     assert get(chain(add.s(1, 1), add.s(1)).apply_async(countdown=0.01)) == 3
@@ -149,13 +153,10 @@ def test_a_countdown_in_a_chain_follows_the_step_before(cluster):
 
 def test_arguments_are_those_of_the_moment_of_the_call(cluster):
     values, array = [1], np.zeros(2)
-    results = [
-        echo.apply_async((values, array), countdown=0.05),
-        cluster.client.submit(echo, values, array),
-    ]
+    task = by_name.app.send_task("offered_tasks.echo", (values, array), countdown=0.05)
+    future = cluster.client.submit(echo, values, array)
     values[0] = array[0] = 5
-    for result in results:
-        (first, second), _ = result.outcome(PATIENCE)
+    for (first, second), _ in (get(task), future.result(PATIENCE)):
         assert (first, second.tolist()) == ([1], [0, 0])
 
 
@@ -164,30 +165,30 @@ def test_priority_goes_before_order_and_what_is_revoked_never_runs(cluster, tmp_
     log = tmp_path / "log"
     levels = {"a": 0, "b": 5, "c": -1, "d": 5, "e": 0, "x": 9}
     results = [note.apply_async((str(log), key), priority=levels[key]) for key in levels]
-    assert results.pop().cancel()
-    assert (held.state, results[0].state) == ("STARTED", "PENDING")
-    with pytest.raises(TimeoutError):
+    (revoked := results.pop()).revoke()
+    assert (revoked.state, results[0].state) == ("REVOKED", "PENDING")
+    with pytest.raises(exceptions.TimeoutError):
         held.get(timeout=0.01)
     status = cluster.status()
-    assert status["workers"][0]["running"][0]["operation"] == hold.name
-    (row,) = (row for row in status["functions"] if row["name"] == note.name)
+    assert status["workers"][0]["running"][0]["operation"] == f"{hold.name}@celery"
+    (row,) = (row for row in status["functions"] if row["name"] == f"{note.name}@celery")
     assert (row["waiting"], row["waits_for"]) == (5, "runners: all are busy")
-    held.revoke()
-    get(tasks.GroupResult(results))
+    held.revoke(terminate=True)
+    get(ResultSet(results))
     assert log.read_text().split() == list("bdaec")
-    with pytest.raises(CancelledError):
+    with pytest.raises(exceptions.TaskRevokedError):
         get(held)
 
 
 def test_a_task_waits_for_its_time_and_for_its_rate(cluster):
     start = time.time()
-    times = get(offered.limited.starmap([()] * 11).apply_async(countdown=0.2))
+    times = get(group([offered.limited.s() for _ in range(11)]).apply_async(countdown=0.2))
     assert min(times) - start > 0.15
     assert max(times) - start > 0.35
 
 
 def test_a_runner_that_overruns_or_dies_is_replaced(cluster, tmp_path):
-    with pytest.raises(tasks.TimeLimitExceeded, match=r"0\.05 s"):
+    with pytest.raises(exceptions.TimeLimitExceeded, match=r"0\.05"):
         get(offered.deaf.delay())
     assert get(offered.die_once.delay(str(tmp_path / "died"))) == "alive"
     assert cluster.status()["workers_lost"] == 0
@@ -197,18 +198,18 @@ def test_tasks_and_results_outlive_their_caller(cluster, tmp_path):
     log = tmp_path / "log"
     name = elsewhere(cluster, f"print(add.delay(20, 22).id); note.delay({str(log)!r}, 'ran')")
     until(log.exists)
-    assert get(tasks.AsyncResult(name)) == get(tasks.AsyncResult(name)) == 42
-    tasks.AsyncResult(name).forget()
-    until(lambda: tasks.AsyncResult(name).get(PATIENCE, propagate=False) != 42)
-    with pytest.raises(ValueError, match="not the name of a task"):
-        tasks.AsyncResult("nonsense")
+    assert get(app.AsyncResult(name)) == get(app.AsyncResult(name)) == 42
+    app.AsyncResult(name).forget()
+    until(lambda: app.AsyncResult(name).state == "PENDING")
 
 
 def test_arrays_stay_in_the_cluster_between_tasks(cluster):
-    x = get(add.delay(offered.squares.delay(30), da.ones(30, chunks=7, dtype=int)))
+    result = (offered.squares.s(30) | add.s(da.ones(30, chunks=7, dtype=int)))()
+    x = get(result)
     assert x.chunks == ((7, 7, 7, 7, 2),)
     assert (2 * x).compute().tolist() == [2 * (i * i + 1) for i in range(30)]
-    del x
+    result.forget()
+    del x, result
     until(lambda: cluster.status()["workers"][0]["memory_bytes"] == 0)
 
 
@@ -227,7 +228,8 @@ def test_submit_map_and_gather(cluster):
 
 def test_waits_look_into_containers(cluster, tmp_path):
     client = cluster.client
-    held = holding(tmp_path / "hold")
+    held = client.submit(hold, str(tmp_path / "hold"))
+    until((tmp_path / "hold").exists)
     futures = client.map(add, [1, 2], [10, 20])
     assert wait({"a": [futures[0]], "b": iter(futures)}, timeout=0).not_done == set(futures)
     client.cancel({"a": held})
@@ -277,16 +279,17 @@ def test_tasks_survive_their_worker_and_their_scheduler(tmp_path):
     with Daemons(tmp_path) as daemons:
         scheduler = daemons.scheduler(*flags)
         worker = daemons.worker(*MODULE)
-        with Client(daemons.file, timeout=PATIENCE):
-            early = add.delay(1, 2)
-            assert get(early) == 3
+        with Client(daemons.file, timeout=PATIENCE) as client:
+            early = client.submit(add, 1, 2)
+            assert early.result(PATIENCE) == 3
             held = holding(gate)
-            result = chord(add.s(early, i) for i in range(100))(total.s())
+            result = client.submit(total, [client.submit(add, early, i) for i in range(100)])
+            workflow = chord(add.s(3, i) for i in range(100))(total.s())
             name = held.id
             for victim in (scheduler, worker):
                 victim.kill()
                 victim.wait()
-            late = add.delay(result, 1)
+            late = client.submit("offered_tasks.add", result, 1)
             with open(tmp_path / "tessera.journal.tasks", "ab") as journal:
                 journal.write(b"half a block, as a crash leaves it")
             daemons.scheduler(*flags)
@@ -296,7 +299,7 @@ def test_tasks_survive_their_worker_and_their_scheduler(tmp_path):
             gate.unlink()
             assert (get(held), worker.wait(PATIENCE)) == (name, 0)
             daemons.worker(*MODULE)
-            assert get(late) == 300 + 4950 + 1
+            assert late.result(PATIENCE) == get(workflow) + 1 == 300 + 4950 + 1
 
 
 def test_a_journal_of_version_1_opens(tmp_path):
@@ -306,7 +309,7 @@ def test_a_journal_of_version_1_opens(tmp_path):
     with Daemons(tmp_path) as daemons:
         daemons.scheduler("--journal", tmp_path)
         with Client(daemons.file, timeout=PATIENCE):
-            result = tasks.AsyncResult("a51c6b33beaf11b8")
+            result = app.AsyncResult("a51c6b33beaf11b8")
             assert result.state == "PENDING"
             assert messages.lookup("name", timeout=0) == {"a": (1.5, b"x")}
             assert messages.receive("box", timeout=0).tolist() == [0, 1, 2]
@@ -319,11 +322,11 @@ def test_nothing_is_acknowledged_while_the_journal_cannot_be_written(tmp_path):
     obstacle.mkdir()
     with Daemons(tmp_path) as daemons:
         daemons.scheduler("--journal", tmp_path)
-        with Client(daemons.file, timeout=PATIENCE):
-            result = add.delay(1, 2)
+        with Client(daemons.file, timeout=PATIENCE) as client:
+            future = client.submit("offered_tasks.add", 1, 2)
             until(lambda: daemons.status()["functions"])
-            result.revoke()
+            _core.ticket_cancel(future.handle)  # cancel() would wait for the journal
             until(lambda: not daemons.status()["functions"])
-            assert not result.ready()
+            assert _core.ticket_status(future.handle) == "TESS_RUNNING"
             obstacle.rmdir()
-            until(result.ready)
+            until(lambda: _core.ticket_status(future.handle) == "TESS_ECANCELLED")

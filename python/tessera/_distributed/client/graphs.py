@@ -46,14 +46,13 @@ from tessera._runtime import accesses, tickets
 from tessera._serialize import pickling
 from tessera._serialize.identity import unique_key
 from tessera._util.nested import mapped
-from tessera.tasks._task import options_of
 
 GROUPS_PER_THREAD = 8  # that fusion leaves at least, so that the workers end at about the same time
 FETCHED_BYTES_MAX = 2**28  # of the result logs of all workers
 
 
 def _options(queued: dict[str, Any]) -> tickets.Options:
-    return options_of(default_retry_delay=0, **queue_options(dict(queued)))
+    return tickets.options_of(**queue_options(dict(queued)))
 
 
 def _stop(run: TaskState, reason: BaseException) -> None:

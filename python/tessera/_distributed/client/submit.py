@@ -22,15 +22,20 @@ from tessera._serialize.identity import Claim, claim_of
 from tessera._serialize.tokens import key_of, keys_of
 from tessera._util.nested import leaves
 from tessera._util.warnings import warn
-from tessera.tasks._task import Task, options_of
 
 HINTS = ("allow_other_workers", "batch_size", "fifo_timeout")  # no result depends on them
 PLACEMENT = ("workers", "resources", "actor", "actors")
 
 
+def _task_name(function: object) -> str | None:
+    """Return the name of a task of tessera.celery, which only workers that offer it can run."""
+    name = getattr(function, "_tessera_task", None)
+    return name if isinstance(name, str) else None
+
+
 def _accepts(function: Callable[..., Any], keyword: str) -> bool:
     try:
-        signature = inspect.signature(function.run if isinstance(function, Task) else function)
+        signature = inspect.signature(function)
         signature.bind_partial(**{keyword: None})
     except TypeError, ValueError:
         return False
@@ -83,14 +88,10 @@ class Submission:
         if callable(retries := given.get("max_retries")):
             key = kwargs.get("key") or self._label
             given["max_retries"] = count_for(retries, key if type(key) is list else [key])
-        if isinstance(function, Task):
-            self._options = options_of(**function._options_with(given))
-        else:
-            self._options = options_of(default_retry_delay=0, **given)
-        self._options = tickets.owned(self._options)
+        self._options = tickets.owned(tickets.options_of(**given))
         self._key, self._pure = kwargs.pop("key", None), kwargs.pop("pure", None)
         if self._pure is None:
-            self._pure = client._is_dask and not isinstance(function, (str, Task))
+            self._pure = client._is_dask and not self._must_be_named()
         placement = take_dask_keywords(method, function, kwargs, is_dask=client._is_dask)
         self._is_actor = bool(placement.get("actor") or placement.get("actors"))
         if self._is_actor:
@@ -122,20 +123,20 @@ class Submission:
             self._places = names_for(self._method, rows, self._needs, is_loose)
 
     def _must_be_named(self) -> bool:
-        return isinstance(self._function, (str, Task))
+        return isinstance(self._function, str) or _task_name(self._function) is not None
 
     def _registered_name(self) -> str | None:
         """The name by which workers offer the function. This also finds out if it can be pickled."""
         function, dispatcher = self._function, self._dispatcher
         if isinstance(function, str):
             return function
-        name = function.name if isinstance(function, Task) else registry.name_of(function)
+        name = _task_name(function) or registry.name_of(function)
         if dispatcher.cluster is not None:
             self._pickles = dispatcher.pickles_calls()
             loaded = map(registry.known_as, dispatcher.cluster.python_modules)
             is_loaded = registry.known_as(getattr(function, "__module__", None) or "") in loaded
             return name if is_loaded else None
-        if isinstance(function, Task):
+        if self._must_be_named():
             return name
         if name is None and not dispatcher.pickles_calls():
             if not pickling.is_open(dispatcher.home):  # which waits for the first worker
