@@ -1,18 +1,20 @@
 # SPDX-License-Identifier: Apache-2.0
-"""Lists the public names of a tree and of its package, one a line:
+"""Lists the names that the manual and the headers of a release document, one a line:
 
-    python public_names.py SOURCE BUILD > names-RELEASE.txt
+    python public_names.py SOURCE > names-VERSION.txt     (with the package of that release)
 
-A line of C, C++ or Fortran has what must not change: the number of parameters, the value of a
-constant, the offset of a field. In a Python signature, `=` marks a parameter that has a default.
+A function of C has the number of its parameters. In a Python signature, `=` marks a parameter that
+has a default.
 """
 
 import importlib
 import inspect
+import itertools
 import os
 import pathlib
 import pkgutil
 import re
+import runpy
 import subprocess
 import sys
 import tempfile
@@ -30,8 +32,8 @@ IMPORTED = {
 UNLISTED = ("__init__", "__new__", "__del__", "__getattr__", "__getnewargs__")
 # Macros that only other macros use.
 INNER = re.compile(
-    r"TESS_(AXES_(ADVICE|GIVEN|LEAVE|LOOK_|OF_)|BUFFER_|COMPUTE_|SITED|TEXT|NINTH|COUNT_OF"
-    r"|STATUS_ROW|(ARANGE|FULL|NUMBER)$)"
+    r"TESS_(AXES_(?!ALL$|NONE$)|AXIS_ADVICE|GIVEN_|OPERAND_|BUFFER_|COMPUTE_|SITED|TEXT|NINTH"
+    r"|COUNT_OF|STATUS_ROW|ARGS_|\w+_H$|(ARANGE|FULL|NUMBER)$)"
 )
 
 
@@ -48,57 +50,32 @@ def preprocessed(source, header, language, *flags):
     return "".join(part for path, part in pairs if path.startswith(f"{source}/include"))
 
 
-def c_numbers(source, code):
-    """Constants of enums and offsets of fields, as a program prints them."""
-    rows = {}
-    for body in re.findall(r"\benum\b[\w\s]*\{(.*?)\}", code, re.S):
-        for name in re.findall(r"(?:^|,)\s*(TESS_\w+)", body):
-            grows = name.endswith("_COUNT")
-            rows[f"enum {name}"] = "0" if grows else name
-    for body, kind in re.findall(r"typedef struct[\w\s]*\{([^{}]*)\}\s*(tess_\w+);", code):
-        bare = re.sub(r"\(\*(\w+)\)\([^;]*\)", r"\1", re.sub(r"\[.*?\]", "", body))
-        for field in re.findall(r"(\w+)\s*[,;]", bare):
-            rows[f"field {kind}.{field}"] = f"offsetof({kind}, {field})"
-    calls = "".join(
-        f'printf("{row} %lld\\n", (long long)({value}));' for row, value in rows.items()
-    )
-    text = f"#include <stdio.h>\n#include <tessera.h>\nint main(void) {{ {calls} }}\n"
-    with tempfile.TemporaryDirectory() as room:
-        compiler = os.environ.get("CC", "cc")
-        output(compiler, "-x", "c", f"-I{source}/include", "-o", f"{room}/a", "-", text=text)
-        return output(f"{room}/a").splitlines()
-
-
-def c_names(source, build):
+def c_names(source):
     header = f"{source}/include/tessera.h"
-    code = preprocessed(source, header, "c")
-    macros = re.findall(
-        r"^#define (?:(TESS_\w+)|(tess_\w+))", preprocessed(source, header, "c", "-dD"), re.M
-    )
+    code = preprocessed(source, header, "c", "-std=c23")
+    definitions = preprocessed(source, header, "c", "-std=c23", "-dD")
     functions = dict(
         reversed(re.findall(r"\b(tess_\w+)\)?\(((?:[^();{]|\([^()]*\))*)\)\s*[;{]", code))
     )
-    exported = re.findall(
-        r" (tess_\w+)", output("nm", "-D", "--defined-only", f"{build}/lib/libtessera.so")
-    )
     for name, parameters in functions.items():
-        count = 0 if parameters == "void" else re.sub(r"\(.*?\)", "", parameters).count(",") + 1
-        yield f"{'symbol' if name in exported else 'inline'} {name} {count}"
-    yield from (f"symbol {name}" for name in exported if name not in functions)
-    yield from (
-        f"macro {big or small}"
-        for big, small in macros
-        if small not in functions and not INNER.match(big)
-    )
-    yield from (
-        f"type {name}" for name in re.findall(r"(?:\}|typedef [\w ]+?)[ *]+(tess_\w+)[;(]", code)
-    )
-    yield from c_numbers(source, code)
+        count = (
+            0 if parameters in ("", "void") else re.sub(r"\(.*?\)", "", parameters).count(",") + 1
+        )
+        yield f"c {name}({count})"
+    names = re.findall(r"^#define ((?:TESS|tess)_\w+)", definitions, re.M)
+    names += re.findall(r"(?:\}|typedef [\w ]+?)[ *]+(tess_\w+)[;(]", code)
+    names += re.findall(r"\bconstexpr [\w ]+ (TESS_\w+)", code)
+    for body in re.findall(r"\benum\b[\w\s:]*\{(.*?)\}", code, re.S):
+        names += re.findall(r"(?:^|,)\s*(TESS_\w+)", body)
+    for body, kind in re.findall(r"typedef struct[\w\s]*\{([^{}]*)\}\s*(tess_\w+);", code):
+        bare = re.sub(r"\(\*(\w+)\)\([^;]*\)", r"\1", re.sub(r"\[.*?\]", "", body))
+        names += [f"{kind}.{field}" for field in re.findall(r"(\w+)\s*[,;]", bare)]
+    yield from (f"c {name}" for name in names if name not in functions)
 
 
 def cpp_names(source):
     """What the namespace and the public parts of its classes declare."""
-    code = preprocessed(source, f"{source}/include/tessera.hpp", "c++", "-std=c++17")
+    code = preprocessed(source, f"{source}/include/tessera.hpp", "c++", "-std=c++23")
     scopes = []  # of each open brace: a name, or None if nothing in it is public
     for text, end in re.findall(r"([^{};]*)([{};])", code[code.index("namespace tessera") :]):
         for access in re.findall(r"\b(public|private|protected):", text):
@@ -183,9 +160,48 @@ def python_names():
                     yield f"python {path}:{name}.{member}{signature}"
 
 
-def compiled_names(source, build):
-    return {*c_names(source, build), *cpp_names(source), *fortran_names(source)}
+def compiled_names(source):
+    return {*c_names(source), *cpp_names(source), *fortran_names(source)}
+
+
+def words_in(paths):
+    return {word for path in paths for word in re.findall(r"\w+", path.read_text())}
+
+
+def reference_of(source):
+    """Return the names that have an entry in the Python reference."""
+    site = runpy.run_path(source / "docs/site/python_reference.py")
+    pages = site["CONTENTS"]["modules"]
+    paths = ["tessera.array", *pages, *itertools.chain(*pages.values())]
+    return {f"{path}:{name}" for path in paths for name in site["public_names"](path)}
+
+
+def documented(source):
+    """Yield the lines whose names are in a reference, or on a page for users."""
+    pages = [path for path in source.glob("docs/*/*.md") if path.parent.name != "internals"]
+    pages = [source / "README.md", *(path for path in pages if path.name != "CHANGELOG.md")]
+    manual, reference = words_in(pages), reference_of(source)
+    # The macros of these two only implement others, and the C reference leaves them out.
+    headers = {path.name: path for path in source.glob("include/tessera/*.h")}
+    inner = re.findall(
+        r"#define (\w+)", headers["arguments.h"].read_text() + headers["export.h"].read_text()
+    )
+    for line in {*compiled_names(source), *python_names()}:
+        language, name = line.partition("(")[0].split(" ", 1)
+        word = re.split("[.:]", name)[-1]
+        if language == "python":
+            module, _, attributes = name.partition(":")
+            owner = attributes.partition(".")[0]
+            has_entry = f"{module}:{owner}" in reference
+            is_documented = has_entry or (
+                module != "tessera.array_api" and {owner or word, word} <= manual
+            )
+        else:
+            is_internal = language == "fortran" or word in inner or INNER.match(word)
+            is_documented = word in manual or not is_internal
+        if is_documented:
+            yield line
 
 
 if __name__ == "__main__":
-    print(*sorted({*compiled_names(*sys.argv[1:]), *python_names()}), sep="\n")
+    print(*sorted(documented(pathlib.Path(sys.argv[1]))), sep="\n")

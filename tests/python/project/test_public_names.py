@@ -1,19 +1,47 @@
 # SPDX-License-Identifier: Apache-2.0
-"""Programs that were written against a release find all their names and parameters.
+"""Programs that follow the manual of the last release find their names and parameters.
 
-public_names.py made each names-RELEASE.txt from that release. Never edit the lists.
+public_names.py made names-VERSION.txt from that release. Do not edit the list: a name may go or
+change only if the newest upgrade steps of the changelog name it.
 """
 
-import os
-import pathlib
+import inspect
 import pkgutil
+import re
 
 import folders
 import pytest
 from public_names import compiled_names, signature_of
 
-HERE = folders.HELPERS
-RELEASED = sorted({x for path in HERE.glob("names-*.txt") for x in path.read_text().splitlines()})
+(LIST,) = folders.HELPERS.glob("names-*.txt")
+RELEASED = LIST.read_text().splitlines()
+CHANGELOG = (folders.SOURCE / "docs/reference/CHANGELOG.md").read_text()
+
+
+def upgrade_steps(changelog: str) -> str:
+    """Return the upgrade steps of the newest release, if that is not the one of the list."""
+    newest = re.split(r"(?m)^## ", changelog)[1]
+    if newest.startswith(LIST.stem.removeprefix("names-")):
+        return ""
+    return "".join(part for part in re.split(r"(?m)^### ", newest) if part.startswith("Upgrad"))
+
+
+def is_announced(name: str, changelog: str = CHANGELOG) -> bool:
+    pattern = rf"(?<!\w){re.escape(name.replace(':', '.'))}(?!\.?\w)"
+    return re.search(pattern, upgrade_steps(changelog)) is not None
+
+
+def first_gone(name: str) -> str | None:
+    """Return the outermost part of a Python name that no longer exists."""
+    dotted = name.replace(":", ".").split(".")
+    for count in range(2, len(dotted) + 1):
+        try:
+            value = pkgutil.resolve_name(".".join(dotted[:count]))
+        except ImportError, AttributeError:
+            return ".".join(dotted[:count])
+        if inspect.ismodule(value) and value.__spec__.origin is None:  # it is only for old pickles
+            return ".".join(dotted[:count])
+    return None
 
 
 def parsed(signature):
@@ -66,22 +94,41 @@ def test_a_signature_may_only_grow(new, verdict):
     assert accepts(new, "(x,/,a,b=,*,k=,**rest)") == verdict
 
 
+def test_only_the_newest_upgrade_steps_announce_a_change():
+    text = """# Changelog
+## 99.0
+### Upgrading
+`tessera.a` is gone. Use `tessera.b.c`.
+### New
+`tessera.d`
+## 98.0
+### Upgrading
+`tessera.e`
+"""
+    assert [name for name in "abde" if is_announced(f"tessera.{name}", text)] == ["a"]
+
+
 @pytest.mark.direct
 def test_no_python_name_or_parameter_is_gone():
-    broken = []
+    broken = set()
     for line in (line.removeprefix("python ") for line in RELEASED if line.startswith("python ")):
         name, _, old = line.partition("(")
-        try:
-            new = signature_of(pkgutil.resolve_name(name))
-        except ImportError, AttributeError:
-            broken.append(f"{name} is gone")
-        else:
-            if old and not accepts(new, old):
-                broken.append(f"{line} has become {new}")
-    assert not broken, "\n".join(broken)
+        if (gone := first_gone(name)) is not None:
+            if not is_announced(gone):
+                broken.add(f"{gone} is gone")
+        elif (
+            old
+            and not accepts(new := signature_of(pkgutil.resolve_name(name)), old)
+            and not is_announced(name)
+        ):
+            broken.add(f"{line} has become {new}")
+    assert not broken, "\n".join(sorted(broken))
 
 
 def test_no_name_of_c_or_cpp_or_fortran_is_gone_or_changed():
-    now = compiled_names(HERE.parents[1], pathlib.Path(os.environ["TESSERA_BIN"]).parent)
-    gone = [line for line in RELEASED if not line.startswith("python ") and line not in now]
+    now = compiled_names(folders.SOURCE)
+    lines = [line for line in RELEASED if not line.startswith("python ") and line not in now]
+    gone = [
+        line for line in lines if not is_announced(re.split("[ .:]", line.partition("(")[0])[-1])
+    ]
     assert not gone, "\n".join(gone)
