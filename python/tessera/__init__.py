@@ -20,9 +20,9 @@ import sys
 from types import ModuleType
 from typing import TYPE_CHECKING, Any
 
-from tessera._util import moved as _moved
-
 if TYPE_CHECKING:
+    from importlib.machinery import ModuleSpec
+
     from tessera import base as base
     from tessera import config as config
     from tessera import utils as utils
@@ -45,7 +45,19 @@ _HOMES = {
     "delayed": "delayed",
 }
 
-sys.meta_path.append(_moved.Finder())
+
+class _MovedModules:
+    """Imports the modules that old pickles name. It is asked after Python's own finders."""
+
+    def find_spec(self, name: str, path: Any = None, target: Any = None) -> ModuleSpec | None:
+        if not name.startswith("tessera."):
+            return None
+        from tessera._stored.moved import spec_of
+
+        return spec_of(name)
+
+
+sys.meta_path.append(_MovedModules())
 
 
 if not TYPE_CHECKING:

@@ -11,7 +11,7 @@ from typing import Any
 
 import numpy as np
 
-from tessera._util.moved import exception_class
+from tessera._runtime.stored import exception_class
 
 MARK = "\fdetails:"
 CAPACITY_MIN = 50  # characters for one value

@@ -15,7 +15,7 @@ from typing import Any
 from tessera import _core
 from tessera._runtime import clock
 from tessera._runtime import sessions as _sessions
-from tessera._util.moved import exception_class
+from tessera._runtime.stored import exception_class
 
 SLICE_SECONDS = 0.1  # of a wait, after which Ctrl-C is seen
 

@@ -8,8 +8,6 @@ from collections.abc import Callable
 from types import ModuleType
 from typing import Any
 
-from tessera._util.moved import current_name
-
 FUNCTIONS: dict[str, Callable[..., Any]] = {}
 
 
@@ -48,6 +46,8 @@ def registered[Function: Callable[..., Any]](function: Function) -> Function:
 def find(name: str) -> Callable[..., Any]:
     """Return the function that is registered under `name`."""
     if name not in FUNCTIONS and "." in name:  # a journal may be from an earlier release
+        from tessera._stored.moved import current_name
+
         name = ".".join(current_name(*name.rsplit(".", 1)))
     if name not in FUNCTIONS:
         raise LookupError(

@@ -7,6 +7,7 @@ import pickle
 from collections.abc import Iterable
 from typing import Any
 
+from tessera._runtime import stored
 from tessera._util.imports import import_packages_of
 
 COPIED_BYTES_MAX = 2**16  # up to which a copy is faster than reading through Python
@@ -42,4 +43,9 @@ class Unpickler(pickle.Unpickler):
 
     def find_class(self, module: str, name: str) -> Any:
         import_packages_of(module)
-        return super().find_class(module, name)
+        try:
+            return super().find_class(module, name)
+        except AttributeError:
+            if not module.startswith("tessera."):
+                raise
+            return stored.attribute(module, name)  # a journal may be from an earlier release

@@ -20,10 +20,10 @@ if TYPE_CHECKING:
 
 # Importing these modules registers all functions of the package that a plan may name.
 WITH_FUNCTIONS = (
+    "tessera._stored.kernels",
     "tessera.array._classes.masked_rules",
     "tessera.array._encodings.dispatch",
     "tessera.array._functions.execution",
-    "tessera.array._functions.released",
     "tessera.array._functions.rereading",
     "tessera.array._translate.checking",
     "tessera.array._translate.warning",

@@ -15,7 +15,7 @@ import re
 from typing import Any, NamedTuple, cast
 
 from tessera._runtime import tickets
-from tessera._util.moved import exception_class
+from tessera._runtime.stored import exception_class
 from tessera.celery import _content, exceptions, states
 
 Envelope = tickets.Keywords

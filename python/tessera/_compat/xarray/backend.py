@@ -7,7 +7,6 @@ Variables come undecoded from store.py, and xarray decodes them. When they are c
 `array_behind` turns masks and scales into operations of the library, so no Python runs for a chunk.
 """
 
-from functools import partial
 from typing import Any
 
 import numpy as np
@@ -21,14 +20,11 @@ from tessera._compat.xarray.unchanged import check_entry
 from tessera._compat.xarray.writers.sources import watch
 from tessera._runtime.sessions import current, is_embedded
 from tessera._serialize import pickling
-from tessera._util import moved
 from tessera._util.file_version import version_of
 from tessera._util.warnings import warn
 from tessera.array._ops.io.entry import Entry
 
 QUIET_BYTES = 2**20  # that may be loaded without a warning
-
-__getattr__ = partial(moved.attribute, __name__)
 
 
 def runs_python() -> bool:

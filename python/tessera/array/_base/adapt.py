@@ -9,8 +9,8 @@ import numpy as np
 
 from tessera import _core
 from tessera._graph.collections import Masked as Masked
+from tessera._runtime import stored
 from tessera._runtime.chunk_sizes import closed_form
-from tessera._util import moved
 from tessera._util.nested import SCALARS
 from tessera.array._base.chunk_types import is_foreign, is_wrapper
 
@@ -87,4 +87,5 @@ def become(x: Any, made: Any) -> None:
     _core.replace(x, made)
 
 
-globals()["__getattr__"] = partial(moved.attribute, __name__)
+# Users may have pickled a public function with its code, which names what was here then.
+globals()["__getattr__"] = partial(stored.attribute, __name__)

@@ -19,9 +19,10 @@ from typing import Any, cast
 from tessera import _core
 from tessera._graph.collections import Masked, arrays_of
 from tessera._graph.layout.parts import follows_dask
+from tessera._runtime import stored
 from tessera._runtime.dry_run import ComputeNeeded, dry_run
 from tessera._runtime.errors import UndeclaredError
-from tessera._util import hooks, moved, policy
+from tessera._util import hooks, policy
 from tessera._util.nested import leaves, mapped
 from tessera.array._base import shortcuts
 from tessera.array._base.adapt import CORRECTABLE, MASKS, UNSIZED, need_of
@@ -258,4 +259,5 @@ def method[Function: Callable[..., Any]](function: Function, name: str | None = 
     return cast(Function, dispatching(function.__name__ if is_public else made.__qualname__, made))
 
 
-globals()["__getattr__"] = partial(moved.attribute, __name__)
+# Users may have pickled a public function with its code, which names what was here then.
+globals()["__getattr__"] = partial(stored.attribute, __name__)

@@ -8,7 +8,6 @@ from __future__ import annotations
 import contextlib
 import operator
 from collections.abc import Callable, Sequence
-from functools import partial
 from typing import TYPE_CHECKING, Any, Self
 
 import numpy as np
@@ -20,7 +19,6 @@ from tessera._graph.delayed import Delayed
 from tessera._graph.task_graph import Deferred
 from tessera._serialize.registry import registered
 from tessera._serialize.tokens import tokenize
-from tessera._util import moved
 from tessera._util.nested import leaves
 from tessera.array._base.adapt import MASKS, Masked, MaskError, has_mask, need_of
 from tessera.array._base.dtypes import cast_exactly, constant
@@ -450,6 +448,3 @@ def data_of(x: Any) -> Any:
     if x is np.ma.masked:
         return False
     return masked(x).data if may_have_mask(x) else x
-
-
-globals()["__getattr__"] = partial(moved.attribute, __name__)

@@ -15,7 +15,6 @@ import numpy as np
 
 from tessera import _core
 from tessera._serialize.registry import registered
-from tessera._util import moved
 from tessera.array._base.adapt import MASKS, need_of
 from tessera.array._base.catalog import traits_of
 from tessera.array._base.dtypes import is_encoded
@@ -199,6 +198,3 @@ def converted(x: Any, dtype: np.dtype[Any]) -> Any:
     # Formatting and parsing are left to NumPy.
     kernel = partial(_run_astype, np.lib.format.dtype_to_descr(dtype))
     return apply(kernel, [asarray(x)], [(dtype, x.chunks)])[0]
-
-
-globals()["__getattr__"] = partial(moved.attribute, __name__)

@@ -32,8 +32,6 @@ from tessera.array._functions.origins import (
 )
 from tessera.array._functions.origins import with_fallback as with_fallback  # in old pickles
 from tessera.array._functions.recorded import postponed, recorded
-from tessera.array._functions.released import _run_measured as _run_measured
-from tessera.array._functions.released import _run_unpadded as _run_unpadded
 
 
 def derived(

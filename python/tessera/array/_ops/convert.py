@@ -14,6 +14,7 @@ from tessera import _core
 from tessera._graph.collections import Masked, has_grid, lazy_variables
 from tessera._graph.layout.parts import follows_dask
 from tessera._runtime.sessions import current
+from tessera._runtime.stored import attribute as stored_attribute
 from tessera._serialize.tokens import is_private, private, with_name
 from tessera._util.warnings import warn_unknown
 from tessera.array._base.adapt import MaskError, has_mask, refusal
@@ -309,3 +310,7 @@ def index_array(given: Any) -> Array:
     if data.dtype.kind != "b":
         raise IndexError(f"indices must be integers or booleans, not {data.dtype}")
     return asarray(data)
+
+
+# Users may have pickled `from_dlpack` while it was here.
+globals()["__getattr__"] = partial(stored_attribute, __name__)

@@ -43,12 +43,6 @@ def _run_warning(name: str, task: Task) -> list[Any]:
     return [np.zeros_like(task.blocks[0])]
 
 
-@registered
-def _run_rank_warning(task: Task) -> list[Any]:
-    """Only the programs of earlier releases call this."""
-    return _run_warning("polyfit", task)
-
-
 def warn_of(arrays: Sequence[Any], _: Any, name: str) -> Any:
     """Return false for each element of a condition, and warn if any of them is true."""
     (x,) = arrays

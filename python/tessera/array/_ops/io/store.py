@@ -29,7 +29,6 @@ from tessera._runtime.tickets import Promise
 from tessera._serialize import pickling
 from tessera._serialize.registry import registered
 from tessera._serialize.tokens import with_name
-from tessera._util import moved
 from tessera._util.locations import file_locations
 from tessera._util.warnings import warn, warn_unknown
 from tessera.array._base.chunks import is_unknown
@@ -44,7 +43,6 @@ if TYPE_CHECKING:
     from tessera.array._ops.io.routes import Router
 
 __all__ = ["from_delayed", "store"]
-__getattr__ = partial(moved.attribute, __name__)
 
 # The routers, by what their plans read.
 _routers: weakref.WeakKeyDictionary[Sources, Router] = weakref.WeakKeyDictionary()

@@ -6,6 +6,7 @@ from typing import Any
 
 import numpy as np
 
+import tessera.array  # noqa: F401 - before its modules
 from tessera.array._base.adapt import MASKS, need_of
 from tessera.array._grid import functions, rules
 

@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: Apache-2.0
-"""The kernels with which release 0.2.0 found unknown sizes. Its journals name them."""
+"""Kernels that only the jobs in old journals call. Release 0.2.0 found unknown sizes with the first two."""
 
 import math
 from collections.abc import Sequence
@@ -7,10 +7,12 @@ from typing import Any
 
 import numpy as np
 
+import tessera.array  # noqa: F401 - before its modules
 from tessera._serialize.registry import registered
 from tessera.array._base.chunk_types import is_foreign
 from tessera.array._base.dtypes import fitted
 from tessera.array._functions.apply import Kernel, Task, chunk_index
+from tessera.array._translate.warning import _run_warning
 
 
 def _squeezed(shape: Sequence[Any]) -> list[Any]:
@@ -51,3 +53,9 @@ def _run_unpadded(is_masked: bool, task: Task) -> list[Any]:
     shape = [part.stop - part.start for part in task.region]
     data, mask = (block.ravel()[: math.prod(shape)].reshape(shape) for block in task.blocks)
     return [np.ma.masked_array(data, mask) if is_masked else data]
+
+
+@registered
+def _run_rank_warning(task: Task) -> list[Any]:
+    """Warn of a poorly conditioned fit, for release 0.3.0."""
+    return _run_warning("polyfit", task)
