@@ -6,6 +6,10 @@ that had no workers. Its jobs are in program format 3, with store recipes of ver
 run in any folder, their writer saw its folder as /proc/self/cwd and the year as 2200: a source that
 changed after it was opened would be refused.
 
+dc8c3129-files.tar.gz holds the same from 0.6.0, and the program that wrote it. Its writes have fences.
+It also has records of unfinished writes, and a recording of `--record`. The tasks in both
+archives were sent through tessera.tasks, which no longer exists.
+
 3e58ab10.nc was written by `tessera-store copy` with the code of that release, after its version
 number had been raised to 0.4.0.
 """
@@ -14,6 +18,7 @@ import ctypes
 import json
 import pathlib
 import subprocess
+import warnings
 
 import folders
 import numpy as np
@@ -21,6 +26,7 @@ import offered_tasks as offered
 import pytest
 import tessera
 import tessera.array as da
+import verifying
 import xarray as xr
 import zarr
 from daemons import PATIENCE, Daemons
@@ -28,7 +34,9 @@ from tessera import messages
 from tessera.celery.exceptions import TaskRevokedError
 from tessera.distributed import Client
 
-ARCHIVE = folders.SOURCE / "tests/cluster/stored/ca1f09a.tar.gz"
+ARCHIVES = folders.SOURCE / "tests/cluster/stored"
+NEWEST = "dc8c3129-files"
+OF_0_6_0 = pytest.mark.parametrize("cluster", [NEWEST], indirect=True)
 STORED = np.arange(35).reshape(5, 7) * 37 % 101 - 50
 COUNTED = np.arange(35.0).reshape(5, 7)
 DTYPES = {
@@ -41,11 +49,26 @@ DTYPES = {
 }
 
 
-@pytest.fixture(scope="module")
-def cluster(tmp_path_factory):
+def unpack(name, room):
+    subprocess.run(
+        ["tar", "-xf", ARCHIVES / f"{name}.tar.gz", "--no-same-owner", "-C", room], check=True
+    )
+
+
+@pytest.fixture
+def newest(tmp_path, monkeypatch):
+    unpack(NEWEST, tmp_path)
+    monkeypatch.chdir(tmp_path)
+
+
+@pytest.fixture(scope="module", params=["ca1f09a", NEWEST])
+def cluster(request, tmp_path_factory):
     room = tmp_path_factory.mktemp("released")
-    subprocess.run(["tar", "-xf", ARCHIVE, "--no-same-owner", "-C", room], check=True)
+    unpack(request.param, room)
+    for fence in room.glob("abandoned.zarr/.*.partial"):
+        fence.rmdir()  # as when a write is discarded
     with Daemons(room) as daemons:
+        daemons.archive = request.param
         daemons.ids = json.loads((room / "ids.json").read_text())
         daemons.scheduler("--journal", room)
         daemons.start(
@@ -82,8 +105,8 @@ def test_stored_arrays_open(cluster, name):
 
 
 @pytest.mark.parametrize("engine", ["tessera", "netcdf4"])
-def test_a_stored_netcdf_file_opens(cluster, engine):
-    path = ARCHIVE.with_name("3e58ab10.nc")
+def test_a_stored_netcdf_file_opens(engine):
+    path = ARCHIVES / "3e58ab10.nc"
     values = [[0.5, 1, np.nan], [2, 2.5, 3]]
     times = np.array(["2000-01-01", "2000-01-02"], "M8[ns]")
     wanted = xr.Dataset(
@@ -94,7 +117,7 @@ def test_a_stored_netcdf_file_opens(cluster, engine):
     assert da.from_hdf5(path, "g/n").compute().tolist() == [7, 8, 9]
 
 
-def test_a_job_in_program_format_3_runs(cluster):
+def test_a_job_runs(cluster):
     want = (COUNTED @ COUNTED.T).cumsum(0) + (COUNTED**2).sum(1)
     np.testing.assert_array_equal(result_of_job(cluster, "program", (5, 5), "f8"), want)
 
@@ -105,8 +128,15 @@ def test_a_job_reads_by_a_stored_recipe(cluster, name):
 
 
 def test_a_job_writes_by_a_stored_recipe(cluster):
-    result_of_job(cluster, "target.zarr", (2, 2), "u8")
+    result_of_job(cluster, "target.zarr", () if cluster.archive == NEWEST else (2, 2), "u8")
     np.testing.assert_array_equal(zarr.open_array(cluster.room / "target.zarr")[...], COUNTED)
+
+
+@OF_0_6_0
+def test_a_stored_job_does_not_write_once_its_fence_is_gone(cluster):
+    with pytest.raises(AssertionError, match="abandoned"):
+        result_of_job(cluster, "abandoned.zarr", (), "u8")
+    assert (zarr.open_array(cluster.room / "abandoned.zarr")[...] == -1).all()
 
 
 def test_the_task_journal_has_results_calls_and_messages(cluster):
@@ -123,3 +153,44 @@ def test_the_task_journal_has_results_calls_and_messages(cluster):
     assert (get("waiting"), get("chord"), get("retried")) == (3 + 4, 4 * 3 + 6, 2)
     assert messages.lookup("name", timeout=0) == {"a": (1.5, b"x")}
     assert messages.receive("box", timeout=0).tolist() == [0, 1, 2]
+
+
+@OF_0_6_0
+@pytest.mark.parametrize(("name", "expected"), [("immutable", 5 + 5), ("celery", 2 + 3)])
+def test_a_waiting_call_runs(cluster, name, expected):
+    assert offered.app.AsyncResult(cluster.ids["tasks"][name]).get(PATIENCE) == expected
+
+
+def unfinished():
+    return pytest.warns(UserWarning, match="has an unfinished write")
+
+
+@pytest.mark.parametrize("name", ["target.zarr", "resumable.zarr"])
+def test_the_record_of_a_region_warns_until_it_is_written(newest, name):
+    with unfinished():
+        x = da.from_zarr(name)
+    da.ones(x.shape).to_zarr(name, region=tuple(map(slice, x.shape)))
+    with warnings.catch_warnings(action="error"):
+        assert (da.from_zarr(name).compute() == 1).all()
+
+
+def test_the_record_of_a_resumable_write_refuses_another(newest):
+    with pytest.raises(ValueError, match="cannot resume"):
+        da.ones(6, chunks=2).to_zarr("resumable.zarr", region=slice(0, 6), resume=True)
+    with warnings.catch_warnings(action="error"):
+        assert da.from_zarr("finished.zarr").compute().tolist() == [0, 1, 2, 3, 4, 5]
+
+
+def test_the_records_of_a_dataset_and_of_a_file_warn(newest):
+    with unfinished():
+        da.from_zarr("dataset.zarr", "v")
+    with unfinished():
+        da.from_hdf5("deferred.nc", "v")
+
+
+@pytest.mark.sample(1)
+@pytest.mark.parametrize(
+    ("fault", "verdict"), [("0", "3 results: 3 equal"), ("1", "3 results: 2 different, 1 equal")]
+)
+def test_a_recording_of_version_2_can_be_used(newest, fault, verdict):
+    assert verdict in verifying.tessera("--verify", "dask.jsonl", "program.py", FAULT=fault).stderr

@@ -1,14 +1,15 @@
 # SPDX-License-Identifier: Apache-2.0
-"""The Python work that release 4888374 stored still runs. Never write the archive anew.
+"""The Python work that earlier releases stored still runs. Never write an archive anew: add another.
 
-journaled_work.py recorded tests/cluster/stored/4888374.tar.gz. Its journals and pickles name the
-functions and classes of the package by the modules of that release. names.json lists the functions
-that all workers had, and the private modules of exceptions and of public objects.
-53ba5be8-functions.txt lists the functions that all workers of that release had.
+The journals and pickles in tests/cluster/stored name the functions and classes of the package by
+the modules of their release. names.json lists the functions that all workers had, and for 4888374 the
+private modules of exceptions and of public objects. 53ba5be8-functions.txt lists the functions that
+all workers of that release had. The newest archive contains the program that recorded it.
 """
 
 import contextlib
 import datetime
+import importlib.util
 import json
 import pathlib
 import pickle
@@ -16,6 +17,7 @@ import pkgutil
 import re
 import subprocess
 import sys
+import sysconfig
 
 import folders
 import journaled_work as work
@@ -23,16 +25,28 @@ import numpy as np
 import pytest
 import tessera.array as da
 from daemons import PATIENCE, Daemons, until
+from tessera._serialize.unpickler import Unpickler
+from tessera._stored.names import MODULES, NAMES
 from tessera.celery._beat import Beat
 from tessera.distributed import Client
 
-ARCHIVE = folders.SOURCE / "tests/cluster/stored/4888374.tar.gz"
+STORED = folders.SOURCE / "tests/cluster/stored"
+PYTHONS = {"4888374": "3.11", "dc8c3129-work": "3.14"}  # whose bytecode the pickled calls have
+OF_0_2_0 = pytest.mark.parametrize("archive", ["4888374"], indirect=True)
+OF_0_6_0 = pytest.mark.parametrize("archive", ["dc8c3129-work"], indirect=True)
+
+
+@pytest.fixture(scope="module", params=PYTHONS)
+def archive(request):
+    return request.param
 
 
 @pytest.fixture(scope="module")
-def stored(tmp_path_factory):
+def stored(archive, tmp_path_factory):
     room = tmp_path_factory.mktemp("released")
-    subprocess.run(["tar", "-xf", ARCHIVE, "--no-same-owner", "-C", room], check=True)
+    subprocess.run(
+        ["tar", "-xf", STORED / f"{archive}.tar.gz", "--no-same-owner", "-C", room], check=True
+    )
     return room
 
 
@@ -58,22 +72,34 @@ def test_jobs_with_python_functions_wait_for_their_clients(daemons):
     assert len(until(waiting)) >= 2 * len(work.arrays())
 
 
-@pytest.mark.parametrize(
-    ("name", "expected"),
-    [
-        ("lambda", 10),
-        ("join", [[1], [1]]),
-        ("graph", 3),
-        ("dict", 4),
-        ("celery", [1, 2]),
-    ],
-)
-def test_a_queued_call_runs(daemons, name, expected):
-    if name == "celery" or sys.version_info[:2] == (3, 11):
+def check_pickled_call(daemons, archive, name, expected):
+    if PYTHONS[archive] == sysconfig.get_python_version():
         np.testing.assert_array_equal(result_of(daemons, name), expected)
-    else:  # the pickles have the bytecode of Python 3.11
-        until(lambda: "pickle from cpython 3.11" in json.dumps(daemons.status()["failures"]))
+    else:
+        refusal = f"pickle from cpython {PYTHONS[archive]}"
+        until(lambda: refusal in json.dumps(daemons.status()["failures"]))
         assert not (daemons.room / "results" / name).exists()
+
+
+@pytest.mark.parametrize(
+    ("name", "expected"), [("lambda", 10), ("join", [[1], [1]]), ("graph", 3), ("dict", 4)]
+)
+def test_a_pickled_call_runs_on_its_version_of_python(daemons, archive, name, expected):
+    check_pickled_call(daemons, archive, name, expected)
+
+
+def test_a_call_of_celery_runs(daemons):
+    assert result_of(daemons, "celery") == [1, 2]
+
+
+@OF_0_6_0
+def test_a_pickled_function_with_the_former_decorator_task_runs(daemons, archive):
+    check_pickled_call(daemons, archive, "task", 6)
+
+
+@OF_0_6_0
+def test_a_stored_plugin_is_set_up(daemons, archive):
+    check_pickled_call(daemons, archive, "plugin", 7)
 
 
 def test_a_failed_task_raises_its_exception(daemons):
@@ -90,12 +116,36 @@ def test_pickles_of_users_load(stored, tmp_path):
     assert type(values["error"]) is type(caught.value)
     assert values["function"](da.asarray([2, 1])).compute().tolist() == [1, 2]
     assert values["delayed"].compute() == 3
+
+
+@OF_0_2_0
+def test_a_pickled_generator_continues(stored):
+    values = pickle.loads((stored / "values.pickle").read_bytes())
     np.testing.assert_array_equal(values["generator"].integers(0, 100, 4), values["draw"])
 
 
+@OF_0_2_0
 def test_the_names_that_pickles_may_have_are_found(stored):
-    for name in json.loads((stored / "names.json").read_text())["pickled"]:
+    names = json.loads((stored / "names.json").read_text())["pickled"]
+    # Of the interface tessera.tasks, a journal can hold only these.
+    names = [name for name in names if not name.startswith("tessera.tasks.")]
+    for name in (*names, "tessera.tasks._task:Task", "tessera.tasks._task:Retry"):
         assert callable(pkgutil.resolve_name(name))
+
+
+def test_every_row_of_the_old_names_leads_somewhere():
+    for name in MODULES.values():
+        assert importlib.util.find_spec(f"tessera.{name}").origin, name
+    for name in NAMES:
+        module, _, attribute = name.partition(":")
+        assert callable(Unpickler(f"ctessera.{module}\n{attribute}\n.".encode()).load()), name
+
+
+def test_a_program_does_not_load_the_old_names():
+    program = "import sys, tessera.array as da; da.ones(2).sum().compute(); print(*sys.modules)"
+    assert "tessera._stored" not in subprocess.check_output(
+        [sys.executable, "-c", program], text=True
+    )
 
 
 def test_calls_for_chunks_of_objects_take_their_old_arguments():
@@ -111,7 +161,7 @@ def test_calls_for_chunks_of_objects_take_their_old_arguments():
 
 def test_the_functions_that_plans_may_name_are_found(stored):
     names = json.loads((stored / "names.json").read_text())["registered"]
-    names += ARCHIVE.with_name("53ba5be8-functions.txt").read_text().split()
+    names += (STORED / "53ba5be8-functions.txt").read_text().split()
     for path in pathlib.Path(da.__file__).parents[1].rglob("*.py"):
         module = ".".join(path.with_suffix("").parts[-1 - path.parts[::-1].index("tessera") :])
         found = re.findall(r"^@registered\ndef (\w+)", path.read_text(), re.MULTILINE)
