@@ -213,7 +213,8 @@ def queue_options(app: Any, header: Mapping[str, Any], is_kept: bool) -> tickets
         priority = -priority  # with Redis, 0 is the highest
     start_ms = min(math.ceil(1000 * start), tickets.START_MS_MAX)
     limit_ms = milliseconds(header.get("time_limit", 0))
-    return priority, *header.get("retrying", (tickets.UINT32_MAX, 0, 0)), limit_ms, start_ms | flags
+    retries, first_ms, most_ms = header.get("retrying", (tickets.UINT32_MAX, 0, 0))
+    return priority, retries, first_ms, most_ms, limit_ms, start_ms | flags
 
 
 def call(
@@ -271,8 +272,9 @@ def _submit_function(
         result = call(app, name, args, kwargs, queue_options(app, header, is_kept), number)
         result._is_bare = True
         return result
-    own = {key: header.pop(key) for key in ("retrying", "time_limit") if key in header}
-    own["priority"] = header.get("priority", 0)
+    own = {"priority": header.get("priority", 0)}
+    for key in header.keys() & {"retrying", "time_limit"}:
+        own[key] = header.pop(key)
     header["function"] = name, queue_options(app, own, is_kept)
     return submit(app, RELAY_TASK, app.conf.task_default_queue, message, number)
 
