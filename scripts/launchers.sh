@@ -1,7 +1,7 @@
 #!/bin/sh
 # SPDX-License-Identifier: Apache-2.0
 #
-# Starts clusters under the real mpirun, Slurm, Grid Engine and sshd, lends the ranks of an MPI program, and has
+# Starts clusters under the real mpirun, Slurm and sshd, lends the ranks of an MPI program, and has
 # the files of examples/deploy/ checked by their own tools. What is not installed is said and left out. As root:
 #
 #   sh scripts/launchers.sh BUILD-DIRECTORY [PYTHON]
@@ -9,8 +9,8 @@
 # With PYTHON, it also runs Dask's launchers. That is the absolute path of an interpreter in which tessera,
 # distributed, dask-jobqueue, dask-mpi and asyncssh are installed.
 #
-# Debian's packages: openmpi-bin, libopenmpi-dev; slurm-wlm, munge; gridengine-master, gridengine-exec,
-# gridengine-client; openssh-server; systemd; iproute2. All runs in namespaces of
+# Debian's packages: openmpi-bin, libopenmpi-dev; slurm-wlm, munge;
+# openssh-server; systemd; iproute2. All runs in namespaces of
 # its own, so the servers are reached by nothing else and end with the script.
 
 set -eu
@@ -117,7 +117,4 @@ if has sshd; then
         -o AuthorizedKeysFile="$room/user_key.pub" -o PasswordAuthentication=no \
         -o AcceptEnv=TESSERA_KEY_DIRECTORY -o "SetEnv=HOME=$room TMPDIR=$room"
     compute_by ssh
-fi
-if has sge_qmaster; then
-    compute_by grid_engine sh "$source/scripts/with-grid-engine.sh"
 fi

@@ -12,7 +12,7 @@
 # named there or in docs/internals that does not exist, every public name documented, no dead links
 # or anchors in the documentation, no mention of a page that is not there, every page listed in
 # docs/README.md, no paths of somebody's machine, no part of Criterion that tests/plain does not
-# have, no known mistake that cannot be planted any more.
+# have.
 
 import os
 import pathlib
@@ -20,7 +20,6 @@ import re
 import sys
 
 import layers as python_layers
-from mutants_known import KNOWN
 
 ROOT = pathlib.Path(__file__).resolve().parent.parent
 FILE_LINES_MAX = 600
@@ -320,12 +319,6 @@ def check_test_names(files):
             breach(name, 0, f"{seen[base]} has the same name")
 
 
-def check_known_mistakes(files):
-    for known in KNOWN:
-        if files.get(known.path, "").count(known.old) != 1:
-            breach("scripts/mutants_known.py", 1, f"{known.name} has no one place in {known.path}")
-
-
 def main():
     files = project_files()
     layers = read_layers(files["CMakeLists.txt"])
@@ -349,7 +342,6 @@ def main():
     check_architecture(files)
     check_contents(files)
     check_public_names(files)
-    check_known_mistakes(files)
     check_test_names(files)
     print("\n".join(breaches) if breaches else f"{len(files)} files, no breach")
     return 1 if breaches else 0

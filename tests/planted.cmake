@@ -37,10 +37,3 @@ tess_plant(unit_test_shared_fs cached_fs.c open openat stat fstat fstatat statx 
 
 target_sources(unit_test_journal_file PRIVATE
     ${PROJECT_SOURCE_DIR}/scheduler/daemon/journal_file.c)
-
-# Where LeakSanitizer may be linked to all programs, as scripts/mutants.sh does, it cannot be in these:
-# they count what is allocated, or have a forked child that waits for threads.
-foreach(target IN ITEMS api_test_memory api_test_steady unit_test_cores_steady api_test_save
-                        api_test_forked api_test_lifetime)
-    target_link_options(${target} PRIVATE -fno-sanitize=leak)
-endforeach()

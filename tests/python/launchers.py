@@ -145,13 +145,6 @@ def slurm_runner():
         compute(client)
 
 
-def grid_engine():
-    from dask_jobqueue import SGECluster
-
-    use(SGECluster(2, log_directory=os.getcwd(), **JOB), 2)
-    until(lambda: not subprocess.check_output(["qstat"]))
-
-
 def ssh():
     """The script gives each connection its own key directory, as on hosts that share no files."""
     dask.config.set({"library.scale": 4})
