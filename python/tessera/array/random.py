@@ -47,6 +47,14 @@ if TYPE_CHECKING:
 DIGITS = {"bfloat16": 8, "float16": 11, "float32": 24}  # binary ones
 
 
+class _Streams(itertools.count):  # type: ignore[type-arg]
+    """Numbers the arrays of a generator. Unlike its base, it can be copied and pickled."""
+
+    def __reduce__(self) -> tuple[Any, ...]:
+        following = repr(self).partition("(")[2][:-1]  # nothing else tells it without advancing
+        return _Streams, (int(following),)
+
+
 class Generator(
     ContinuousDistributions, DiscreteDistributions, GammaDistributions, IntegerDistributions
 ):
@@ -100,7 +108,7 @@ class Generator(
             if is_drawn:
                 drawn_seeds.append(seed)
         self._seed = int(seed) % 2**64
-        self._streams = itertools.count()
+        self._streams = _Streams()
 
     def random(
         self,

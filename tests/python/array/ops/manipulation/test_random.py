@@ -2,9 +2,11 @@
 """Every law against NumPy's generator, by the distance of Kolmogorov and Smirnov and two moments.
 Seeds are fixed; a right law would fail one comparison for one seed in ten thousand."""
 
+import copy
 import hashlib
 import itertools
 import os
+import pickle
 
 import numpy as np
 import pytest
@@ -298,3 +300,17 @@ def test_a_seed_keeps_its_numbers(name, parameters, digest):
     """The digests were recorded before the samplers had tables and shortcuts."""
     x = getattr(da.random.default_rng(1), name)(*parameters, size=400_000).compute()
     assert hashlib.sha256(x.tobytes()).hexdigest()[:12] == digest
+
+
+@pytest.mark.parametrize("kind", [da.random.default_rng, da.random.RandomState])
+@pytest.mark.parametrize("copied", [copy.deepcopy, lambda x: pickle.loads(pickle.dumps(x))])
+def test_a_copy_of_a_generator_continues_where_it_was(kind, copied):
+    untouched, generator = kind(5), kind(5)
+    wanted = [untouched.normal(size=4).compute() for _ in range(2)]
+    generator.normal(size=4)
+
+    twin = copied(generator)
+
+    for one in twin, generator:
+        np.testing.assert_array_equal(one.normal(size=4).compute(), wanted[1])
+    assert not np.array_equal(*wanted)
