@@ -4,6 +4,7 @@
 from __future__ import annotations
 
 import errno
+import functools
 import itertools
 import os
 import re
@@ -12,7 +13,7 @@ from typing import TYPE_CHECKING
 
 import numpy as np
 
-from tessera._runtime import exceptions
+from tessera._runtime import exceptions, stored
 from tessera._runtime.tickets import WorkerLostError
 from tessera._util.warnings import PACKAGE
 
@@ -273,3 +274,7 @@ def exception_of(status: str, message: str) -> BaseException:
         frames = re.split(r"\n(?! )", trace)[0]  # without the exception, which follows them
         error.add_note(f"\nOn the worker:\n{frames}")
     return error
+
+
+# Users may have pickled a JobCancelledError while it was here.
+globals()["__getattr__"] = functools.partial(stored.attribute, __name__)

@@ -225,6 +225,7 @@ NAMES = {
     "_recipe:Gap": "_graph.task_graph:Reference",
     "_recipe:Recipe": "_graph.task_graph:TaskGraph",
     "_recipe:Step": "_graph.task_graph:ResultReference",
+    "_runtime.errors:JobCancelledError": "_runtime.cancellation:JobCancelledError",
     "_served.array:PerformanceWarning": "_compat.dask.stand_ins:PerformanceWarning",
     "_served.array:assert_eq": "_compat.dask.testing:assert_eq",
     "_served.array:concatenate3": "_compat.dask.stand_ins:concatenate3",
