@@ -121,7 +121,7 @@ DATES = (WHOLE * 1001).astype("M8[s]")
 UNUSUAL = {
     "complex median": (WHOLE + 1j * WHOLE[::-1], LINE, {"func": "median"}),
     "complex quantiles": (WHOLE + 0j, LINE, {"func": "quantile", "finalize_kwargs": {"q": [0, 1]}}),
-    "sum as integers": (DATA / 2, LINE, {"func": "nansum", "dtype": "i8"}),
+    "sum as integers": (DATA / 2, LINE, {"func": "nansum", "dtype": "i8", "engine": "flox"}),
     "sum that may need NaN": (DATA, MAP, {"func": "nansum", "dtype": "u1", "min_count": 1}),
     "minimum as booleans": (WHOLE, np.sort(LINE), {"func": "nanmin", "dtype": "?"}),
     "sum of objects": (WHOLE.astype(object), np.sort(LINE), {"func": "sum", "dtype": "f8"}),

@@ -312,11 +312,12 @@ def test_the_ends_of_groups_over_all_dimensions_are_those_of_flox(func):
     xr.testing.assert_identical(made.compute(), want)
 
 
-def test_a_grouped_mean_in_integers_is_that_of_flox():
+def test_a_grouped_mean_in_integers_is_refused_as_by_flox():
     reduce = pytest.importorskip("flox.xarray").xarray_reduce
     a, by = xr.DataArray([1.0, 4, 2, 7], dims="x"), xr.DataArray([1, 0, 1, 0], dims="x", name="g")
-    made, want = (reduce(one, by, func="nanmean", dtype="u1") for one in (a.chunk(2), a))
-    xr.testing.assert_identical(made.compute(), want)
+    for one in a.chunk(2), a:
+        with pytest.raises(TypeError, match="integer dtype"):
+            reduce(one, by, func="nanmean", dtype="u1").compute()
 
 
 def test_ddof_applies_to_the_windows_of_booleans():
@@ -333,12 +334,13 @@ def test_the_residuals_of_a_perfect_fit_do_not_grow_with_its_condition():
     assert found.polyfit_residuals < 1e-28 and expected.polyfit_residuals < 1e-28
 
 
-def test_a_median_in_integers_of_groups_that_do_not_occur_is_that_of_flox():
+def test_a_median_in_integers_of_groups_that_do_not_occur_is_refused_as_by_flox():
     reduce = pytest.importorskip("flox.xarray").xarray_reduce
     a, by = xr.DataArray([1.0, 2, 4], dims="x"), xr.DataArray([9, 8, 9], dims="x", name="g")
     options = {"expected_groups": np.array([3, 0]), "fill_value": 0, "dtype": "i8"}
-    made, want = (reduce(one, by, func="nanmedian", **options) for one in (a.chunk(x=2), a))
-    xr.testing.assert_identical(made.compute(), want)
+    for one in a.chunk(x=2), a:
+        with pytest.raises(TypeError, match="integer dtype"):
+            reduce(one, by, func="nanmedian", **options).compute()
 
 
 @needs_bottleneck
