@@ -44,7 +44,7 @@ install(FILES ${PROJECT_BINARY_DIR}/tessera.pc DESTINATION ${CMAKE_INSTALL_LIBDI
 install(EXPORT tessera-targets NAMESPACE tessera:: DESTINATION ${package_dir})
 configure_package_config_file(cmake/tessera-config.cmake.in tessera-config.cmake
                               INSTALL_DESTINATION ${package_dir})
-write_basic_package_version_file(tessera-config-version.cmake COMPATIBILITY SameMinorVersion)
+write_basic_package_version_file(tessera-config-version.cmake COMPATIBILITY SameMajorVersion)
 install(FILES ${PROJECT_BINARY_DIR}/tessera-config.cmake
               ${PROJECT_BINARY_DIR}/tessera-config-version.cmake
         DESTINATION ${package_dir})
