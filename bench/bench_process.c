@@ -59,7 +59,7 @@ bench_process_python(void)
     if (access(beside, X_OK) == 0) {
         return beside;
     }
-    return access("/usr/bin/python3", X_OK) == 0 ? "/usr/bin/python3" : "python3";
+    return "python3";
 }
 
 [[noreturn]] static void

@@ -44,7 +44,7 @@ int64_t bench_process_end(struct bench_process *process);
 void bench_process_home(char *out, size_t bytes);
 
 // The Python of the peers: that of TESSERA_BENCH_PYTHON, else the one that scripts/bench-peers.sh
-// puts beside the build trees, else the system's.
+// puts beside the build trees, else that on PATH.
 const char *bench_process_python(void);
 
 #endif
