@@ -18,22 +18,12 @@ RUN apt-get update -q \
     && apt-get clean && rm -rf /var/lib/apt/lists/* \
     && useradd --uid 1000 --create-home tessera
 
-# The tools come from conda-forge. Each has a prefix of its own, so that the compiler finds only
-# Debian's libraries.
 FROM runtime AS build
 COPY --from=micromamba /bin/micromamba /usr/local/bin/
-RUN machine=$(uname -m) && platform=linux-$(echo $machine | sed s/x86_64/64/) \
-    && create="micromamba create -q -y --override-channels -c conda-forge -p" \
-    && $create /opt/gcc gcc_impl_$platform=16 gxx_impl_$platform=16 \
-    && $create /opt/cmake 'cmake>=4.4' && ln -s /opt/cmake/bin/cmake /usr/local/bin \
-    && $create /opt/tessera python=3.14 pip \
-    && for name in gcc g++; do \
-        printf '#!/bin/sh\nexec %s --sysroot=/ -idirafter /usr/include/%s -B/usr/lib/%s "$@"\n' \
-            /opt/gcc/bin/$machine-conda-linux-gnu-$name $machine-linux-gnu $machine-linux-gnu \
-            >/usr/local/bin/$name && chmod +x /usr/local/bin/$name; \
-    done
-ENV CC=gcc CXX=g++
-COPY scripts/install-deps.sh /source/scripts/
+COPY scripts/install-deps.sh scripts/install-tools.sh /source/scripts/
+RUN sh /source/scripts/install-tools.sh /opt/tools \
+    && micromamba create -q -y --override-channels -c conda-forge -p /opt/tessera python=3.14 pip
+ENV PATH=/opt/tools/bin:$PATH CC=gcc CXX=g++
 RUN sh /source/scripts/install-deps.sh build && apt-get install -y -q --no-install-recommends ccache
 COPY . /source
 RUN --mount=type=cache,target=/var/cache/tessera \

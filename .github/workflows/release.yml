@@ -23,9 +23,7 @@ jobs:
       - run: apt-get update -q && apt-get install -y -q bzip2 ca-certificates git
       - uses: actions/checkout@v4
       - run: git config --global --add safe.directory "$PWD"
-      - uses: mamba-org/setup-micromamba@v2
-        with:
-          init-shell: none
+      - uses: ./.github/actions/tools
       - run: sh scripts/release.sh /tmp/release
       - uses: actions/upload-artifact@v4
         if: always()
