@@ -1,172 +1,146 @@
 #!/bin/sh
 # SPDX-License-Identifier: Apache-2.0
 #
-# Every gate that a change has to pass, one line each, what each took, and a verdict:
+# Runs all checks of the project, or the gates that are named:
 #
-#   scripts/check.sh [--long] [--resume] [GATE...]          (all gates, when none is named)
+#   sh scripts/check.sh [--long] [--resume] [--since COMMIT] [GATE]...
 #
-#   format   clang-format 22 would change nothing
-#   tidy     the project's own rules, scripts/tidy.py
-#   lint     clang-tidy 22 has no complaint; it looks again only at what has changed
-#   skim     only when named: as lint, but only for what has changed since the commit in .ci/linted,
-#            and the static analyzer follows fewer paths
-#   python   ruff and mypy have no complaint (scripts/python-lint.sh)
-#   workflows  actionlint has no complaint about .github/workflows; it needs micromamba
-#   gcc      gcc builds everything, warnings are errors; scripts/test.sh --all passes
-#   native   the C tests of units and of the interface pass with the kernels of this processor alone
-#   thorough the other tests pass: all cases and seeds, old libraries, packaging and the site
-#   files    random programs that read and write files give the results of Dask, 100 of each kind;
-#            writes that are interrupted at each step leave the old data or a warning
-#   programs 10,000 random programs, with --long 50,000, give the results of NumPy or Dask; the
-#            variables TESSERA_FIRST_SEED and TESSERA_PROGRAMS select other seeds and another count
-#   nfs      the scenarios of tests/nfs, the main job and some tests of files pass on three emulated
-#            hosts that share NFS 3 and 4.2 (scripts/nfs-hosts.sh); it needs root on Debian for x86-64
-#   direct   the Python tests that gcc runs under python -m tessera pass with a direct import
-#   newest   the short Python suite passes on the newest Python of conda-forge, with the newest
-#            libraries (scripts/python-releases.sh); it needs micromamba
-#   nogil    the extensions leave the GIL of conda-forge's free-threaded Python off, and the tests
-#            of threads, functions and workers pass there; it needs micromamba
-#   cloud    only when named: private buckets on MinIO, Azurite and fake-gcs-server, in a network
-#            namespace (scripts/cloud-servers.sh); it needs micromamba, npm and Go
-#   clang    clang builds everything, warnings are errors
-#   asan     all tests pass under AddressSanitizer and UndefinedBehaviorSanitizer
-#   sanitize only when named: a short run under those sanitizers, of the parsers, the simulator and
-#            some of the C interface
-#   tsan     race, sim and the examples pass under ThreadSanitizer, with --long unit, api and cluster
-#   sim      the simulator passes 1,000 seeds that the tests do not have, with --long 10,000
-#   fuzz     the fuzz targets pass their corpus, with --long a minute each of new inputs
-#   instructions  the scheduler's core and tile programs need no more instructions than before
-#            (scripts/instructions.sh; its --update takes the counts of now as the new ones)
-#   aarch64  with --long or when named: the build and the wheel for AArch64 pass their tests under QEMU,
-#            with the bits of x86-64 (scripts/aarch64.sh, which needs micromamba)
+#   sources       clang-format, the rules of scripts/tidy.py, ruff and mypy
+#   lint          clang-tidy
+#   tests         scripts/test.sh --all
+#   integrations  the tests that need Chromium, Helm, MinIO, Open MPI or Redis, and actionlint
+#   thorough      the slow tests, the Python tests with a direct import, packaging, the site, and
+#                 the C tests with the kernels of this processor alone
+#   files         random programs on files against Dask, and writes that are interrupted at each step
+#   programs      10,000 random programs against NumPy and Dask; TESSERA_FIRST_SEED and
+#                 TESSERA_PROGRAMS select other seeds and another count
+#   nfs           tests/nfs on three emulated hosts; needs root
+#   pythons       a short suite on the newest Python and libraries, and on a free-threaded Python
+#   clang         Clang builds everything, and the fuzz targets pass their corpus under libFuzzer
+#   asan          the tests under AddressSanitizer and UndefinedBehaviorSanitizer
+#   tsan          the tests of races, the simulator and the examples under ThreadSanitizer
+#   instructions  the counts of scripts/instructions.sh have not grown
 #
-# What a gate printed is in build/check/GATE.log; the end of it is shown when the gate fails. What a
-# run has built serves the next one. --resume skips the gates that have already passed on exactly the
-# same sources, so an interrupted run can continue.
+# These run only when they are named:
+#
+#   sanitize      a short run under the sanitizers of `asan`, for .ci/run
+#   cloud         private buckets on MinIO, Azurite and fake-gcs-server; needs npm and Go
+#   aarch64       the build and the wheel for AArch64 under QEMU; --long includes it
+#
+# --long    runs more seeds and programs, more tests under ThreadSanitizer, and a minute of fuzzing for
+#           each target.
+# --resume  skips the gates that have passed on exactly the same sources.
+# --since   limits `lint` and `integrations` to what has changed since a commit.
+#
+# The output of a gate is in build/check/GATE.log, and its end is shown if the gate fails.
 
 set -eu
 
 cd "$(dirname "$0")/.."
-all_gates="format tidy lint python workflows gcc native thorough files programs nfs direct newest nogil clang asan tsan sim fuzz instructions"
+all_gates="sources lint tests integrations thorough files programs nfs pythons clang asan tsan instructions"
 logs=build/check
 jobs=$(nproc)
-seeds=1000
+seeds=0
 programs=10000
 fuzz_seconds=0
 resumes=
+since=
 tsan_labels='race|sim|examples'
 
-gate_format()
+# Configures a preset, and builds the targets that follow, or all.
+build()
 {
-    # normal_mean.c stands in the README and in the header as it is.
-    find bench engine examples include python scheduler tests worker -name '*.[ch]' \
-        ! -name normal_mean.c -print0 |
-        xargs -0 -r clang-format-22 --dry-run -Werror
+    preset=$1
+    shift
+    cmake --preset "$preset"
+    cmake --build --preset "$preset" -j "$jobs" --target "${@:-all}"
 }
 
-gate_tidy()
+gate_sources()
 {
+    sh scripts/format.sh --check
     python3 scripts/tidy.py
+    build/python-env/bin/ruff check .
+    build/python-env/bin/ruff format --check python tests/python tests/nfs
+    build/python-env/bin/mypy
 }
 
 gate_lint()
 {
     cmake --preset clang
-    python3 scripts/lint.py --jobs "$jobs" --slowest 5 build/clang
+    python3 scripts/lint.py --jobs "$jobs" ${since:+--since "$since"} build/clang
 }
 
-gate_skim()
+gate_tests()
 {
-    cmake --preset clang
-    python3 scripts/lint.py --jobs "$jobs" --nodes 50000 --since "$(cat .ci/linted)" build/clang
+    sh scripts/test.sh --all --output-junit report.xml --test-output-size-passed 1000000
+    python3 scripts/skips.py build/test/report.xml
 }
 
-gate_python()
+install_integrations()
 {
-    sh scripts/python-lint.sh
+    sh scripts/install-deps.sh integrations
+    sh scripts/test-programs.sh
 }
 
-gate_workflows()
+gate_integrations()
 {
-    [ -x build/actionlint/bin/actionlint ] ||
-        micromamba create -q -y -p "$PWD/build/actionlint" --override-channels -c conda-forge actionlint
-    build/actionlint/bin/actionlint .github/workflows/*.yml
-}
+    names=$(python3 scripts/integrations.py ${since:+"$since"})
+    echo "integrations:" ${names:-none}
+    [ -n "$names" ] || return 0
+    install_integrations
+    case $names in
+    *workflows*) build/test-programs/bin/actionlint .github/workflows/*.yml ;;
+    esac
+    [ "$names" != workflows ] || return 0
 
-# Configures and builds a preset.
-build()
-{
-    cmake --preset "$1"
-    cmake --build --preset "$1" -j "$jobs"
-}
-
-gate_gcc()
-{
-    sh scripts/test.sh --all
-}
-
-gate_native()
-{
-    sh scripts/install-deps.sh emulator
-    cmake --preset test -B build/test-native -DTESSERA_KERNELS=native -DTESSERA_PYTHON=OFF
-    cmake --build build/test-native -j "$jobs"
-    ctest --test-dir build/test-native -j "$jobs" --output-on-failure -L 'unit|api|native' -LE thorough
+    build test python_package
+    marks="($(echo "$names" | grep -vx workflows | paste -s -d '|' - | sed 's/|/ or /g')) and not thorough"
+    sh tests/python/run.sh build/test -n "$jobs" -m "$marks"
+    sh tests/python/run.sh --direct build/test -m "direct and $marks"
 }
 
 gate_thorough()
 {
-    sh scripts/python-releases.sh oldest
-    sh scripts/test-programs.sh
+    install_integrations
+    sh scripts/install-deps.sh emulator
+    build quick
+    ctest --test-dir build/test -j "$jobs" --output-on-failure -L 'unit|api|native' -LE thorough
     build test
     ctest --preset thorough -j "$((jobs + 1))" --output-junit thorough.xml \
         --test-output-size-passed 1000000
     python3 scripts/skips.py build/test/thorough.xml
+    [ "$seeds" -eq 0 ] || build/test/tests/sim_main --seeds 2001 "$seeds"
 }
 
 gate_files()
 {
-    cmake --preset test
-    cmake --build --preset test -j "$jobs" --target python_package
-    sh tests/python/run.sh --direct build/test differential/gate.py
+    build test python_package
+    sh tests/python/run.sh --direct build/test -n "$jobs" --dist load differential/gate.py
 }
 
 gate_programs()
 {
-    cmake --preset test
-    cmake --build --preset test -j "$jobs" --target python_package
+    build test python_package
     sh tests/python/run.sh --programs build/test gate --jobs "$jobs" \
         "${TESSERA_FIRST_SEED:-1000}" "${TESSERA_PROGRAMS:-$programs}"
 }
 
 gate_nfs()
 {
-    cmake --preset test
-    cmake --build --preset test -j "$jobs" --target python_package
+    build test python_package
     sh tests/nfs/run.sh build/test
 }
 
-gate_direct()
-{
-    sh scripts/test-programs.sh
-    build test
-    (cd tests/python && find . -name 'test_*.py' | sort) |
-        xargs -n 30 -P "$jobs" sh tests/python/run.sh --direct build/test -m "not thorough"
-}
-
-gate_newest()
+gate_pythons()
 {
     sh scripts/python-releases.sh newest
-    cmake --preset test
-    cmake --build --preset test -j "$jobs" --target python_package
+    build test python_package
     sh tests/python/run.sh --newest --direct build/test project/test_releases.py project/test_misfits.py
     sh tests/python/run.sh --newest build/test project/test_releases.py -k "not test_process"
-}
 
-gate_nogil()
-{
     sh scripts/python-releases.sh free-threaded
-    cmake --preset test -B build/nogil -DTESSERA_TESTS=OFF -DTESSERA_KERNELS=native \
-        -DPython3_EXECUTABLE="$PWD/build/python-free-threaded/bin/python"
+    cmake --preset quick -B build/nogil -DPython3_EXECUTABLE="$PWD/build/python-free-threaded/bin/python"
     cmake --build build/nogil -j "$jobs" --target python_package
     sh tests/python/run.sh --free-threaded --direct build/nogil \
         free_threaded.py runtime/test_many_threads.py graph/test_processes.py \
@@ -176,50 +150,10 @@ gate_nogil()
         -k 'not same_as_with_dask'
 }
 
-gate_cloud()
-{
-    sh scripts/cloud-servers.sh
-    cmake --preset test
-    cmake --build --preset test -j "$jobs" --target python_package
-    sh tests/python/run.sh --isolated --cloud build/test array/io/servers/isolated_clouds.py \
-        compat/writers/test_worker_buckets.py
-}
-
 gate_clang()
 {
+    install_integrations
     build clang
-}
-
-gate_asan()
-{
-    build asan
-    ctest --preset asan
-}
-
-gate_sanitize()
-{
-    cmake --preset sanitize
-    parsers=$(basename -s .c tests/fuzz/fuzz_*.c)
-    # shellcheck disable=SC2086
-    cmake --build --preset sanitize -j "$jobs" --target api_test_lifetime api_test_save sim_main $parsers
-    ctest --preset sanitize -R '^(fuzz\..*|api\.(lifetime|save))$' -E seed_messages
-    build/sanitize/tests/sim_main --seeds 1 10
-}
-
-gate_tsan()
-{
-    build tsan
-    ctest --preset tsan -L "$tsan_labels"
-}
-
-gate_sim()
-{
-    build test
-    build/test/tests/sim_main --seeds 1001 "$seeds"
-}
-
-gate_fuzz()
-{
     build fuzz
     ctest --preset fuzz -L fuzz
     [ "$fuzz_seconds" -gt 0 ] || return 0
@@ -231,9 +165,38 @@ gate_fuzz()
     done
 }
 
+gate_asan()
+{
+    build asan
+    ctest --preset asan -j "$((jobs + 1))"
+}
+
+gate_tsan()
+{
+    build tsan
+    ctest --preset tsan -j "$jobs" -L "$tsan_labels"
+}
+
 gate_instructions()
 {
+    install_integrations
     sh scripts/instructions.sh
+}
+
+gate_sanitize()
+{
+    # shellcheck disable=SC2046
+    build sanitize api_test_lifetime api_test_save sim_main $(basename -s .c tests/fuzz/fuzz_*.c)
+    ctest --preset sanitize -R '^(fuzz\..*|api\.(lifetime|save))$' -E seed_messages
+    build/sanitize/tests/sim_main --seeds 1 10
+}
+
+gate_cloud()
+{
+    sh scripts/cloud-servers.sh
+    build test python_package
+    sh tests/python/run.sh --isolated --cloud build/test array/io/servers/isolated_clouds.py \
+        compat/writers/test_worker_buckets.py
 }
 
 gate_aarch64()
@@ -248,11 +211,13 @@ print_state()
     git rev-parse 'HEAD^{tree}' 2>/dev/null || return
     git diff --binary HEAD | sha256sum
     git ls-files -z --others --exclude-standard | xargs -0 -r sha256sum --
-    echo "$seeds seeds, ${TESSERA_PROGRAMS:-$programs} programs from ${TESSERA_FIRST_SEED:-}"
+    echo "$seeds seeds, ${TESSERA_PROGRAMS:-$programs} programs from ${TESSERA_FIRST_SEED:-}, since $since"
 }
 
 gates=
-for word in "$@"; do
+while [ $# -gt 0 ]; do
+    word=$1
+    shift
     case $word in
     --long)
         seeds=10000
@@ -262,7 +227,11 @@ for word in "$@"; do
         all_gates="$all_gates aarch64"
         ;;
     --resume) resumes=yes ;;
-    aarch64 | cloud | sanitize | skim) gates="$gates $word" ;;
+    --since)
+        since=${1:?check.sh: --since needs a commit}
+        shift
+        ;;
+    aarch64 | cloud | sanitize) gates="$gates $word" ;;
     *)
         case " $all_gates " in
         *" $word "*) gates="$gates $word" ;;

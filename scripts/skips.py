@@ -5,13 +5,11 @@
 A report is the JUnit file of a run of ctest. It has the entries that ctest skipped, and in their
 output the cases that Criterion and pytest skipped. A skip whose reason mentions a sanitizer is
 expected in a build that has one. The tests of several hosts are expected to skip where network
-namespaces cannot be made, as in a chroot or most containers, and those with MinIO or Helm where
-there is no micromamba to install these.
+namespaces cannot be made, as in a chroot or most containers.
 """
 
 import argparse
 import re
-import shutil
 import subprocess
 import sys
 from collections.abc import Iterator
@@ -43,9 +41,8 @@ def skips(report: str, is_sanitized: bool) -> Iterator[str]:
         ):
             yield f"{test.get('name')}: skipped as a whole"
         for line in CASE.findall(test.findtext("system-out", "")):
-            lacks_server = "test-programs.sh" in line and shutil.which("micromamba") is None
-            lacks_server |= "namespace" in line and not has_namespaces()
-            if not lacks_server and not (is_sanitized and "sanitizer" in line.lower()):
+            lacks_namespace = "namespace" in line and not has_namespaces()
+            if not lacks_namespace and not (is_sanitized and "sanitizer" in line.lower()):
                 yield f"{test.get('name')}: {line}"
 
 

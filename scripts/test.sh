@@ -19,13 +19,13 @@ case ${1:-} in
 esac
 
 cd "$(dirname "$0")/.."
-sh scripts/install-deps.sh test
 cores=$(nproc)
-preset=quick
+preset=quick group="test"
 if [ "${1:-}" = --all ]; then
-    preset="test"
+    preset="test" group=check
     shift
 fi
+sh scripts/install-deps.sh "$group"
 
 # The build does not need the Python packages, so they are installed meanwhile.
 sh scripts/python-env.sh &

@@ -58,7 +58,7 @@ endfunction()
 # Tests that are slow and rarely fail.
 function(tess_thorough)
     set_property(TEST ${ARGN} APPEND PROPERTY LABELS thorough)
-    set_property(TEST ${ARGN} PROPERTY TIMEOUT 1800)
+    set_property(TEST ${ARGN} PROPERTY TIMEOUT 5400)
 endfunction()
 
 # What the tests share: helpers that any test may call.

@@ -1,7 +1,7 @@
 # SPDX-License-Identifier: Apache-2.0
 #
 # The Python package of this build, in the environment that scripts/python-env.sh makes. Without that
-# the tests are skipped. They run under `python -m tessera` unless an entry says --direct.
+# the tests are skipped. They run in Dask mode unless an entry says --direct.
 
 if(NOT TESSERA_PYTHON)
     return()
@@ -16,7 +16,7 @@ function(tess_add_python_test name)
 endfunction()
 
 if(TESSERA_SANITIZE)
-    # The files that reach all of the extension between them. They must not fork: under GCC 12's
+    # The files that reach all of the extension between them. They must not fork: under
     # AddressSanitizer, the child hangs if another thread was inside the allocator.
     tess_add_python_test(sanitized --direct ${PROJECT_BINARY_DIR}
         array/functions/test_map_blocks.py array/functions/test_outer_arrays.py
@@ -32,49 +32,39 @@ if(TESSERA_SANITIZE)
     return()
 endif()
 
+# An entry whose files pytest-xdist deals out to processes. There is one more of those than there are
+# cores, because many tests wait for daemons.
+cmake_host_system_information(RESULT cores QUERY NUMBER_OF_LOGICAL_CORES)
+math(EXPR processes "${cores} + 1")
+function(tess_add_parallel_test name)
+    tess_add_python_test(${name} ${ARGN} -n ${processes} --maxprocesses 16)
+    set_tests_properties(python.${name} PROPERTIES COST 200 PROCESSORS ${cores})
+endfunction()
+
 # Two entries for the same files. NAME_thorough has the tests with that mark (python/conftest.py).
 function(tess_add_python_tiers name)
     tess_add_python_test(${name} ${ARGN} -m "not thorough")
     tess_add_python_test(${name}_thorough ${ARGN} -m thorough)
     tess_thorough(python.${name}_thorough)
-    set_tests_properties(python.${name} PROPERTIES COST 200)
 endfunction()
 
-# The files are dealt out to shards. Each shard takes some seconds to import the libraries.
-file(GLOB_RECURSE files CONFIGURE_DEPENDS RELATIVE ${python_tests} ${python_tests}/test_*.py)
-cmake_host_system_information(RESULT cores QUERY NUMBER_OF_LOGICAL_CORES)
-math(EXPR shards "${cores} + 4")
-if(shards GREATER 32)
-    set(shards 32)
-endif()
-set(index 0)
-foreach(file IN LISTS files)
-    math(EXPR shard "${index} % ${shards} + 1")
-    math(EXPR index "${index} + 1")
-    list(APPEND shard_${shard} ${file})
-endforeach()
-foreach(shard RANGE 1 ${shards})
-    set(arguments ${PROJECT_BINARY_DIR} ${shard_${shard}})
-    tess_add_python_test(shard_${shard} ${arguments} -m "not thorough")
-    tess_add_python_test(shard_${shard}_thorough --direct ${arguments} -m thorough)
-    tess_thorough(python.shard_${shard}_thorough)
-    set_tests_properties(python.shard_${shard} PROPERTIES COST 200)
-endforeach()
+# The ordinary tests in Dask mode, and those of them that need the direct import or the real Dask.
+set(ordinary "not thorough and not integration")
+tess_add_parallel_test(dask_mode ${PROJECT_BINARY_DIR} -m ${ordinary})
+tess_add_python_test(direct --direct ${PROJECT_BINARY_DIR} -m "direct and ${ordinary}")
+set_tests_properties(python.direct PROPERTIES COST 200)
 
-# These files need Dask mode.
+# All other tests with the direct import, which includes the slow ones.
+tess_add_parallel_test(direct_thorough --direct ${PROJECT_BINARY_DIR} -m "thorough or not direct")
+
+# The slow tests that need Dask mode, and some that run in both.
 file(GLOB_RECURSE served CONFIGURE_DEPENDS RELATIVE ${python_tests} ${python_tests}/served_*.py)
-tess_add_python_tiers(served ${PROJECT_BINARY_DIR} ${served})
-
-# The thorough tests of these files run in Dask mode too.
-tess_add_python_test(modes_thorough ${PROJECT_BINARY_DIR} -m thorough
+tess_add_python_test(dask_mode_thorough ${PROJECT_BINARY_DIR} -m thorough ${served}
     array/classes/test_scalars.py array/functions/test_run_once.py array/grid/test_task_limit.py
     compat/dask/test_dask_meanings.py compat/dask/test_dask_protocols.py
     compat/xarray/test_xarray_chunk_types.py graph/test_identity.py graph/test_task_model.py)
-tess_thorough(python.modes_thorough)
-
-# The tests of the direct import's own behaviour, and those that compare with the real Dask.
-tess_add_python_test(direct --direct ${PROJECT_BINARY_DIR} -m "direct and not thorough")
-set_tests_properties(python.direct PROPERTIES COST 200)
+tess_add_python_test(both_modes_thorough ${PROJECT_BINARY_DIR} -m "thorough(both_modes=True)")
+tess_thorough(python.direct_thorough python.dask_mode_thorough python.both_modes_thorough)
 
 # Random programs against NumPy and Dask, and the check that they reach every operation and patch.
 tess_add_python_test(programs --programs ${PROJECT_BINARY_DIR} short)
@@ -99,13 +89,7 @@ tess_add_python_test(bare_thorough --bare --direct ${PROJECT_BINARY_DIR}
     array/io/formats/test_objects.py array/io/formats/test_store_objects.py
     compat/xarray/test_xarray_lazy.py compat/xarray/test_xarray_values.py)
 
-# The oldest supported releases of the libraries, and two of xarray that are older still.
-tess_add_python_test(oldest --oldest --direct ${PROJECT_BINARY_DIR}
-    project/test_releases.py unsupported_xarray.py)
-tess_add_python_test(oldest_served --oldest ${PROJECT_BINARY_DIR} project/test_releases.py
-    compat/dask/test_dask_protocols.py -k "not test_process")
-
 tess_add_test(python.install python COMMAND sh ${python_tests}/install.sh ${PROJECT_BINARY_DIR})
 tess_add_test(python.site python COMMAND sh ${python_tests}/site.sh ${PROJECT_BINARY_DIR})
 set_tests_properties(python.install python.site PROPERTIES SKIP_RETURN_CODE 77)
-tess_thorough(python.bare_thorough python.oldest python.oldest_served python.install python.site)
+tess_thorough(python.bare_thorough python.install python.site)

@@ -68,15 +68,9 @@ foreach(file IN LISTS files)
     endif()
 endforeach()
 
-set(of_arrays ${quick_files})
-set(of_the_rest ${quick_files})
-list(FILTER of_arrays INCLUDE REGEX "^array/")
-list(FILTER of_the_rest EXCLUDE REGEX "^array/")
-tess_add_python_test(quick_arrays ${PROJECT_BINARY_DIR} ${of_arrays} -m "not thorough")
-tess_add_python_test(quick_rest ${PROJECT_BINARY_DIR} ${of_the_rest} -m "not thorough")
+tess_add_parallel_test(quick ${PROJECT_BINARY_DIR} ${quick_files} -m ${ordinary})
 tess_add_python_test(quick_direct --direct ${PROJECT_BINARY_DIR} ${quick_files}
-    -m "direct and not thorough")
+    -m "direct and ${ordinary}")
 
 # The other tiers have the same tests in larger entries.
-set_property(TEST python.quick_arrays python.quick_rest python.quick_direct
-    APPEND PROPERTY LABELS quick repeated)
+set_property(TEST python.quick python.quick_direct APPEND PROPERTY LABELS quick repeated)

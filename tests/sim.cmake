@@ -14,17 +14,19 @@ foreach(source IN LISTS mains)
     target_link_libraries(${stem} PRIVATE tess_sim)
 endforeach()
 
-# 1,000 seeds, in parts that can run beside each other. A sanitizer's build is ten times as slow and
-# runs a fifth of them.
+# 2,000 seeds, in parts that can run beside each other. A sanitizer's build is ten times as slow and
+# runs a tenth of them.
 set(seeds_of_part 250)
 if(NOT TESSERA_SANITIZE STREQUAL "")
-    set(seeds_of_part 50)
+    set(seeds_of_part 25)
 endif()
-foreach(part RANGE 3)
+foreach(part RANGE 7)
     math(EXPR first "1 + ${part} * ${seeds_of_part}")
     tess_add_test(sim.seeds_${part} sim COMMAND sim_main --seeds ${first} ${seeds_of_part})
+    if(part GREATER 0)
+        tess_thorough(sim.seeds_${part})
+    endif()
 endforeach()
-tess_thorough(sim.seeds_1 sim.seeds_2 sim.seeds_3)
 
 # A lost chunk of a published array is to come from a client that has left for good.
 tess_add_test(sim.gone_client sim COMMAND sim_main --seed 21855)

@@ -1,6 +1,6 @@
 # SPDX-License-Identifier: Apache-2.0
 #
-# The tests and the linters, on both supported releases of Debian, and a short run under sanitizers.
+# The checks of every change, on both supported releases of Debian.
 
 name: ci
 
@@ -27,24 +27,12 @@ jobs:
       - run: apt-get update -q && apt-get install -y -q bzip2 ca-certificates git
       - uses: actions/checkout@v4
         with:
-          fetch-depth: 0 # clang-tidy looks at what has changed since .ci/linted
+          fetch-depth: 0 # some checks look at what has changed since .ci/checked
       - run: git config --global --add safe.directory "$PWD"
-      - uses: mamba-org/setup-micromamba@v2
+      - uses: ./.github/actions/tools
+      - uses: actions/cache@v4
         with:
-          init-shell: none
+          path: ~/.cache/ccache
+          key: ccache-${{ matrix.debian }}-${{ github.sha }}
+          restore-keys: ccache-${{ matrix.debian }}-
       - run: .ci/run
-
-  sanitize:
-    runs-on: ubuntu-latest
-    timeout-minutes: 30
-    container:
-      image: debian:12
-      options: --init --shm-size 4g
-    steps:
-      - run: apt-get update -q && apt-get install -y -q bzip2 ca-certificates git
-      - uses: actions/checkout@v4
-      - run: git config --global --add safe.directory "$PWD"
-      - uses: mamba-org/setup-micromamba@v2
-        with:
-          init-shell: none
-      - run: sh scripts/check.sh sanitize

@@ -208,7 +208,7 @@ def check_rounding(compiler, is_c):
 
 
 def main():
-    compilers = [("gcc", True), ("clang", True), ("g++", False), ("clang++", False)]
+    compilers = [("gcc", True), ("clang-22", True), ("g++", False), ("clang++-22", False)]
     runs = [(*one, way) for one in compilers if shutil.which(one[0]) for way in ("-I", "-isystem")]
     with concurrent.futures.ThreadPoolExecutor(2) as pool:
         results = list(pool.map(lambda run: check(*run), runs))

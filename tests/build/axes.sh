@@ -97,14 +97,14 @@ check_all() {
 
 case $($cc --version) in
 *clang*)
-    check_all "$cc" clang++
+    check_all "$cc" clang++-22
     other=gcc
     others=g++
     ;;
 *)
     check_all "$cc" g++
-    other=clang
-    others=clang++
+    other=clang-22
+    others=clang++-22
     ;;
 esac
 if command -v "$other" >/dev/null 2>&1; then

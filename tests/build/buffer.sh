@@ -90,14 +90,14 @@ check_both() {
 
 case $($cc --version) in
 *clang*)
-    check_both "$cc" clang++
+    check_both "$cc" clang++-22
     other=gcc
     others=g++
     ;;
 *)
     check_both "$cc" g++
-    other=clang
-    others=clang++
+    other=clang-22
+    others=clang++-22
     ;;
 esac
 if command -v "$other" >/dev/null 2>&1; then

@@ -9,7 +9,7 @@
 set -eu
 
 source=$(cd "$(dirname "$0")/../.." && pwd)
-for tool in clang clang-tidy-22 git; do
+for tool in clang-22 clang-tidy-22 git; do
     command -v "$tool" >/dev/null 2>&1 || exit 77
 done
 place=$(mktemp -d)
@@ -29,11 +29,11 @@ compile()
 {
     cat >"$place/build/compile_commands.json" <<END
 [{"directory": "$place/build", "file": "$place/engine/a.c",
-  "command": "clang $1 -MD -MF a.d -o a.o -c $place/engine/a.c"},
+  "command": "clang-22 $1 -MD -MF a.d -o a.o -c $place/engine/a.c"},
  {"directory": "$place/build", "file": "$place/engine/a.c",
-  "command": "clang $1 -mavx2 -o a2.o -c $place/engine/a.c"},
+  "command": "clang-22 $1 -mavx2 -o a2.o -c $place/engine/a.c"},
  {"directory": "$place/build", "file": "$place/engine/b.c",
-  "command": "clang -o b.o -c $place/engine/b.c"}]
+  "command": "clang-22 -o b.o -c $place/engine/b.c"}]
 END
 }
 

@@ -3,10 +3,11 @@
 
 import json
 import os
-import shutil
 import subprocess
 
-PROGRAM = shutil.which(os.environ.get("TESSERA_BROWSER", "chromium"))
+from programs import find_program
+
+PROGRAM = os.environ.get("TESSERA_BROWSER", "chromium")
 FLAGS = [
     "--headless",
     "--remote-debugging-pipe",
@@ -24,7 +25,7 @@ class Browser:
         # It reads descriptor 3 and writes 4.
         shell = ["sh", "-c", 'exec timeout 240 "$@" 3<&0 4>&1 </dev/null >&2', "sh"]
         self.process = subprocess.Popen(
-            [*shell, PROGRAM, *FLAGS, f"--user-data-dir={room}", "about:blank"],
+            [*shell, find_program(PROGRAM), *FLAGS, f"--user-data-dir={room}", "about:blank"],
             stdin=subprocess.PIPE,
             stdout=subprocess.PIPE,
         )

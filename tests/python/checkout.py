@@ -1,9 +1,8 @@
 # SPDX-License-Identifier: Apache-2.0
-"""Makes plain `pytest FOLDER` test the package of this checkout, as run.sh does.
+"""Selects the package that is tested, and its mode.
 
-conftest.py imports this module before any that imports Tessera. It rebuilds what has changed in
-build/test, and turns on Dask mode unless the command line has --direct. It does nothing if
-Tessera can already be imported, as under run.sh, which can select other builds and environments.
+conftest.py imports this module before any that imports Tessera. Unless run.sh has selected a build,
+it rebuilds what has changed in build/test. It turns on Dask mode unless pytest was given --direct.
 """
 
 import importlib.util
@@ -39,7 +38,13 @@ def use_build() -> None:
         OPENBLAS_NUM_THREADS="1",
         NUMBA_OPT="0",
     )
-    if "--direct" not in sys.argv:
+
+
+def select_mode() -> None:
+    # The processes of pytest-xdist inherit the environment, but not the command line.
+    if "PYTEST_XDIST_WORKER" not in os.environ:
+        os.environ["TESTS_MODE"] = "direct" if "--direct" in sys.argv else "dask"
+    if os.environ["TESTS_MODE"] == "dask":
         from tessera._compat.dask import modules
 
         modules.install()
@@ -48,3 +53,4 @@ def use_build() -> None:
 if importlib.util.find_spec("tessera") is None:
     rebuild()
     use_build()
+select_mode()

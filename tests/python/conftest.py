@@ -23,6 +23,14 @@ os.environ.update(AWS_EC2_METADATA_DISABLED="true", NO_GCE_CHECK="true")
 # A fast path that fails must fail its test, also in a program that the test starts.
 FAILED_PATH = "error:A fast path of Tessera has failed:UserWarning"
 os.environ["PYTHONWARNINGS"] = ",".join(filter(None, [os.getenv("PYTHONWARNINGS"), FAILED_PATH]))
+# The marks of tests that need another program, and the programs.
+INTEGRATIONS = {
+    "browser": "Chromium",
+    "helm": "Helm",
+    "minio": "MinIO",
+    "mpi": "Open MPI",
+    "redis": "Redis",
+}
 # Tests import fixtures from the files of other components.
 sys.path += map(str, folders.COMPONENTS)
 
@@ -96,8 +104,11 @@ def pytest_configure(config):
     config.addinivalue_line("filterwarnings", FAILED_PATH)
     config.addinivalue_line("markers", "direct: needs the direct import, or the real Dask")
     config.addinivalue_line("markers", "any_dask: holds for the real Dask and for Dask mode")
-    config.addinivalue_line("markers", "thorough: a test that test.sh --all leaves to check.sh")
+    config.addinivalue_line("markers", "thorough(both_modes): a slow test, for check.sh")
     config.addinivalue_line("markers", "sample(count): all but `count` cases are thorough")
+    config.addinivalue_line("markers", "integration: has one of the marks that follow")
+    for mark, program in INTEGRATIONS.items():
+        config.addinivalue_line("markers", f"{mark}: needs {program}")
 
 
 def pytest_ignore_collect(collection_path, config):
@@ -117,6 +128,8 @@ def needs_other_mode(item):
 def pytest_collection_modifyitems(config, items):
     sampled = collections.defaultdict(list)
     for item in items:
+        if any(mark.name in INTEGRATIONS for mark in item.iter_markers()):
+            item.add_marker(pytest.mark.integration)
         if item.get_closest_marker("sample"):
             sampled[item.path.name, item.originalname].append(item)
     for (_, name), cases in sampled.items():
@@ -130,9 +143,3 @@ def pytest_collection_modifyitems(config, items):
 
 def pytest_collection_finish():
     gc.freeze()  # so that gc.collect() in a test need not visit all that has been imported
-
-
-def pytest_sessionfinish(session, exitstatus):
-    is_by_marks = session.config.getoption("markexpr") and not session.config.getoption("keyword")
-    if is_by_marks and exitstatus == pytest.ExitCode.NO_TESTS_COLLECTED:
-        session.exitstatus = pytest.ExitCode.OK  # a shard need not have any

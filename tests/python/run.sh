@@ -4,13 +4,13 @@
 # Runs the Python tests on the package of a build tree. Further arguments go to pytest, which runs
 # in this folder:
 #
-#   run.sh [--isolated] [--bare] [--oldest | --newest | --free-threaded | --cloud] [--direct]
+#   run.sh [--isolated] [--bare] [--newest | --free-threaded | --cloud] [--direct]
 #          [--collections | --programs] BUILD-DIRECTORY [ARGUMENT]...
 #
-# pytest runs under python -m tessera, and leaves out the tests with the mark `direct`. With
-# --direct, it runs in plain Python, where `import dask` loads the real Dask.
+# The tests run in Dask mode, as under python -m tessera, and those with the mark `direct` are left
+# out. With --direct, they run in plain Python, where `import dask` loads the real Dask.
 #
-# With --bare, the environment lacks Dask, flox and bottleneck. The next three options select an
+# With --bare, the environment lacks Dask, flox and bottleneck. The next two options select an
 # environment of scripts/python-releases.sh. If the tree was built with a sanitizer, its runtime is
 # loaded into Python. --cloud selects the environment of scripts/cloud-servers.sh. --isolated, which
 # must come first, runs the tests in a network namespace that has only loopback. --collections runs
@@ -26,14 +26,13 @@ if [ "$1" = --isolated ]; then
 fi
 bare=
 env=python-env
-served="-m tessera"
+direct=
 program=
 while :; do
     case $1 in
     --bare) bare=yes ;;
-    --oldest | --newest | --free-threaded | --cloud) env=python-${1#--} ;;
-    --direct) served= ;;
-    --served) ;; # the default
+    --newest | --free-threaded | --cloud) env=python-${1#--} ;;
+    --direct) direct=$1 ;;
     --collections) program=suites/dask_collections.py ;;
     --programs) program="-m random_programs" ;;
     *) break ;;
@@ -78,5 +77,4 @@ if [ -n "$program" ]; then
     "$python" $program "$@"
     exit
 fi
-# shellcheck disable=SC2086
-"$python" $served -m pytest -q -m "" "$@"
+"$python" -m pytest -q -m "" ${direct:+"$direct"} "$@"

@@ -22,8 +22,22 @@ def state_of_inputs(build):
     return "\n".join([sys.version, *(f"{path} {path.stat().st_mtime_ns}" for path in files)])
 
 
+def remove_package(site):
+    """Keep only the bytecode of the modules that still exist. The next copy can use most of it."""
+    for folder in site.glob("tessera_array-*"):
+        shutil.rmtree(folder)
+    for folder, _, names in (site / "tessera").walk(top_down=False):
+        source = SOURCE / "python" / folder.relative_to(site).parent
+        for name in names:
+            if folder.name != "__pycache__" or not (source / f"{name.split('.')[0]}.py").exists():
+                (folder / name).unlink()
+        if not any(folder.iterdir()):
+            folder.rmdir()
+
+
 def copy_package(build, site):
-    shutil.copytree(SOURCE / "python/tessera", site / "tessera")
+    ignore = shutil.ignore_patterns("__pycache__")
+    shutil.copytree(SOURCE / "python/tessera", site / "tessera", ignore=ignore, dirs_exist_ok=True)
     words = ["cmake", "--install", build, "--component", "python", "--prefix", site]
     subprocess.run(words, check=True, stdout=subprocess.DEVNULL)
     # Without bytecode, every process that a test starts would compile the package again.
@@ -52,8 +66,7 @@ def main(build, site):
         record.seek(0)
         if record.read() != (state := state_of_inputs(build)):
             record.truncate(0)
-            for folder in [*site.glob("tessera"), *site.glob("tessera_array-*")]:
-                shutil.rmtree(folder)
+            remove_package(site)
             copy_package(build, site)
             write_metadata(site)
             record.write(state)

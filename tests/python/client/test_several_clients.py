@@ -360,6 +360,7 @@ def submit_small(client, log):
 
 @pytest.mark.parametrize("calls", ["threads", "runners"])
 @pytest.mark.parametrize("job", LONG_JOBS)
+@pytest.mark.thorough(both_modes=True)
 def test_a_small_call_overtakes_the_long_job_of_another_client(shared, log, job, calls):
     client = shared.open(calls=calls)
     shared.colleague(LONG_JOBS[job])

@@ -14,7 +14,7 @@ import pytest
 import tessera.array as da
 import yaml
 from daemons import PATIENCE, Daemons, until
-from programs import find_program, needs_program
+from programs import find_program
 from tessera._runtime.programs import path_of
 from tessera.distributed import Client
 
@@ -25,7 +25,6 @@ SCHEDULER_PUBLIC = "rq:rM>}U?@Lns47E1%kR.o@n%FcmmsL/@{H8]yf7"
 MEMBER_SECRET = "D:)Q[IlAW!ahhC2ac:9*A}h:p?([4%wOTJ%JR%cs"
 KEYS = f"tessera-keys-1\n{SCHEDULER_SECRET}\n{MEMBER_SECRET}\n"
 MEMBER_KEYS = f"tessera-member-keys-1\n{SCHEDULER_PUBLIC}\n{MEMBER_SECRET}\n"
-needs_helm = needs_program("helm")
 
 
 @pytest.fixture
@@ -100,7 +99,7 @@ def flags_of(pod):
     return dict(word.partition("=")[::2] for word in pod["containers"][0]["args"])
 
 
-@needs_helm
+@pytest.mark.helm
 @pytest.mark.parametrize(
     ("quantity", "size"),
     [("4Gi", 2**32), ("1.5G", 15e8), ("129e6", 129e6), (2**33, 2**33), ("900Mi", 900 * 2**20)],
@@ -115,7 +114,7 @@ def test_the_limits_follow_the_sizes_of_the_pod(quantity, size):
     assert limit == quantity or float(limit) == quantity
 
 
-@needs_helm
+@pytest.mark.helm
 @pytest.mark.parametrize(
     "values",
     [
@@ -131,7 +130,7 @@ def test_sizes_that_do_not_apply_set_no_limit(values):
     assert flags_of(pod).get("--spill-dir") != "/var/spool/tessera"
 
 
-@needs_helm
+@pytest.mark.helm
 def test_an_invalid_size_is_refused():
     with pytest.raises(AssertionError, match="4GB is not a size"):
         render(worker={"spillSize": "4GB"})
@@ -145,7 +144,7 @@ def localized(container, room, words):
     return [re.sub("|".join(folders), lambda found: folders[found[0]], word) for word in words]
 
 
-@needs_helm
+@pytest.mark.helm
 @pytest.mark.parametrize("existing", ["", "mine"])
 def test_a_worker_computes_without_the_schedulers_secret(daemons, tmp_path, capfd, existing):
     values = {"resources": {"limits": {"memory": "100Mi"}}, "extraArgs": ["--nthreads=1"]}

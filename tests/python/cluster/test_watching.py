@@ -187,7 +187,7 @@ def test_top_into_a_pipe_is_a_document_a_line(cluster):
     assert first["seconds"] < second["seconds"]
 
 
-@pytest.mark.skipif(browser.PROGRAM is None, reason="Chromium is not installed")
+@pytest.mark.browser
 def test_the_page_in_a_browser(cluster, tmp_path):
     with browser.Browser(tmp_path) as page:
         page.call("Page.navigate", url=cluster.status()["page"])

@@ -96,7 +96,7 @@ def test_a_worker_that_leaves_is_not_lost_and_its_traffic_remains(cluster):
     assert (status["lost_workers"], status["fetched_bytes"]) == ([], VALUES.nbytes)
 
 
-@pytest.mark.skipif(browser.PROGRAM is None, reason="Chromium is not installed")
+@pytest.mark.browser
 def test_the_page_shows_losses_and_hides_empty_panels(cluster, tmp_path):
     panels = "[...document.querySelectorAll('section')].filter(s => s.offsetHeight).map(s => s.id)"
     doomed = add_worker(cluster, MARKUP)

@@ -202,7 +202,7 @@ def test_failures_are_bounded(cluster):
     assert re.fullmatch(r"\.\.\.\n.*division by zero\n", failures[0]["traceback"], re.DOTALL)
 
 
-@pytest.mark.skipif(browser.PROGRAM is None, reason="Chromium is not installed")
+@pytest.mark.browser
 def test_failures_in_a_browser(cluster, tmp_path):
     def text_of(name):
         return page.value(f"document.getElementById('{name}')?.innerText") or ""
@@ -221,7 +221,7 @@ def test_failures_in_a_browser(cluster, tmp_path):
         assert page.value("document.documentElement.scrollWidth") <= 360
 
 
-@pytest.mark.skipif(browser.PROGRAM is None, reason="Chromium is not installed")
+@pytest.mark.browser
 def test_each_operation_has_its_own_colour(cluster, tmp_path):
     def colours_after(names):
         for name in names:

@@ -266,6 +266,7 @@ def start(**options):
 
 
 @pytest.mark.parametrize("how", ["setting", "keyword"])
+@pytest.mark.thorough(both_modes=True)
 def test_allowed_failures_limit_the_crashes_of_all_tasks(tmp_path, how):
     setting = {"distributed.scheduler.allowed-failures": 1 if how == "setting" else 7}
     with tessera.config.set(setting):
@@ -312,6 +313,7 @@ def test_terminating_a_forked_child_spares_its_worker():
 
 
 @pytest.mark.parametrize("source", ["persisted", "scattered", "delayed", "argument"])
+@pytest.mark.thorough(both_modes=True)
 def test_a_crash_that_loses_the_inputs_of_its_task(tmp_path, source):
     def mapped(flaky):
         large = tessera.delayed(np.ones)(2**18)

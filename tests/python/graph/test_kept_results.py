@@ -219,6 +219,7 @@ def check_calls(job, program, dtype="f8"):
 @pytest.mark.parametrize(
     "program", [each, nested, gathered, some, long_results, neighbours, folded]
 )
+@pytest.mark.thorough(both_modes=True)
 def test_calls_on_chunks_advance_with_a_reduction(anywhere, job, kept, program):
     check_calls(job, program)
     is_sent = anywhere == "cluster" and program in (each, nested, some, long_results)

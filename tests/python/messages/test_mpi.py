@@ -93,7 +93,7 @@ def site(tmp_path_factory):
 
 
 @pytest.mark.parametrize("count", [1, 2, 3, 5])
-@pytest.mark.thorough
+@pytest.mark.mpi
 def test_tour_is_as_with_mpi4py(site, count):
     tour = HERE / "mpi_tour.py"
     ways = {
@@ -110,7 +110,7 @@ def test_tour_is_as_with_mpi4py(site, count):
             assert found.read_text().splitlines() == expected.read_text().splitlines()
 
 
-@pytest.mark.thorough
+@pytest.mark.mpi
 @pytest.mark.parametrize(
     ("name", "line", "words"),
     [

@@ -7,6 +7,7 @@ import importlib
 import inspect
 import pathlib
 import re
+from typing import NoReturn
 
 import pytest
 import tessera.array
@@ -132,7 +133,7 @@ def complaints(value, has_self=False):
     listed = [name.strip().lstrip("\\*") for entry in entries for name in entry.split(",")]
     if sorted(listed) != sorted(actual):
         yield f"lists the parameters {listed}, but has {actual}"
-    returns_nothing = signature.return_annotation in (None, "None", "NoReturn")
+    returns_nothing = signature.return_annotation in (None, "None", NoReturn, "NoReturn")
     if not is_class and not returns_nothing and not sections.keys() & {"Returns", "Yields"}:
         yield "has no Returns section"
 

@@ -70,6 +70,7 @@ def read_zarr(path):
     return zarr.open_array(path, mode="r")[...]
 
 
+@pytest.mark.thorough(both_modes=True)
 def test_anomalies_are_the_differences_from_the_monthly_means(run):
     out = run("anomalies.py", 135)
     files = sorted(out.glob("sst_*.nc"))

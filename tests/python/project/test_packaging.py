@@ -6,6 +6,7 @@ The scripts run in a copy, on a PATH that has only basic commands and mocks of t
 
 import shutil
 import subprocess
+import sys
 
 import folders
 import pytest
@@ -111,24 +112,52 @@ def test_checks_resume_only_on_the_same_sources(tmp_path):
         return done.stdout
 
     def gates_that_ran():
-        return run(
-            "sh scripts/check.sh --resume python gcc >&2; cat build/ran; rm build/ran"
-        ).split()
+        check = "sh scripts/check.sh --resume instructions tests >&2"
+        return run(f"{check}; cat build/ran; rm build/ran").split()
 
     scripts = tmp_path / "scripts"
     scripts.mkdir()
     shutil.copy(SOURCE / "scripts/check.sh", scripts)
-    (scripts / "install-deps.sh").touch()
-    (scripts / "python-env.sh").touch()
-    (scripts / "python-lint.sh").write_text("echo python >>build/ran\n")
-    (scripts / "test.sh").write_text("echo gcc >>build/ran; test -e build/passes\n")
+    for name in "install-deps.sh", "python-env.sh", "skips.py", "test-programs.sh":
+        (scripts / name).touch()
+    (scripts / "instructions.sh").write_text("echo instructions >>build/ran\n")
+    (scripts / "test.sh").write_text("echo tests >>build/ran; test -e build/passes\n")
     (tmp_path / ".gitignore").write_text("build\n")
     run("git init && git add . && git -c user.name=test -c user.email=test commit -m test")
 
-    assert gates_that_ran() == ["python", "gcc"]
+    assert gates_that_ran() == ["instructions", "tests"]
     run("touch build/passes")
-    assert gates_that_ran() == ["gcc"]
+    assert gates_that_ran() == ["tests"]
     assert gates_that_ran() == []
     for change in ["touch new.c", "echo >>new.c", "echo >>scripts/test.sh"]:
         run(change)
-        assert gates_that_ran() == ["python", "gcc"]
+        assert gates_that_ran() == ["instructions", "tests"]
+
+
+def test_an_integration_is_selected_when_its_part_or_its_tests_change(tmp_path):
+    def selected(*commit):
+        words = [sys.executable, "-B", "scripts/integrations.py", *commit]
+        return subprocess.check_output(words, cwd=tmp_path, text=True).split()
+
+    texts = {
+        "tests/integrations.txt": "# A comment\nbrowser page/\nhelm chart/\nhelm flags\n",
+        "tests/python/test_page.py": "@pytest." + "mark.browser",
+        **dict.fromkeys(["page/a.js", "chart/a.yaml", "flags.c", "other.c"], ""),
+    }
+    texts |= {x: (SOURCE / x).read_text() for x in ("scripts/integrations.py", "scripts/lint.py")}
+    for name, text in texts.items():
+        (tmp_path / name).parent.mkdir(exist_ok=True)
+        (tmp_path / name).write_text(text)
+    commit = "git init && git add . && git -c user.name=test -c user.email=test commit -m test"
+    subprocess.run(["sh", "-c", commit], cwd=tmp_path, capture_output=True, check=True)
+
+    assert selected() == selected("0123abcd") == ["browser", "helm"]
+    for name, wanted in [
+        ("other.c", []),
+        ("flags.c", ["helm"]),
+        ("page/a.js", ["browser"]),
+        ("tests/python/test_page.py", ["browser"]),
+    ]:
+        (tmp_path / name).write_text(texts[name] + "\n")
+        assert selected("HEAD") == wanted
+        (tmp_path / name).write_text(texts[name])

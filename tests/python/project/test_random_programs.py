@@ -35,6 +35,7 @@ def found():
     return output_of("spoiled_programs.py", PYTHONHASHSEED="random")
 
 
+@pytest.mark.thorough(both_modes=True)
 def test_a_seed_gives_the_same_program_in_another_process(found):
     here, there = found["programs"]
     assert here == there

@@ -75,6 +75,7 @@ with Client(n_workers=1, threads_per_worker=2) as client:
 """
 
 
+@pytest.mark.thorough(both_modes=True)
 def test_a_loop_may_change_variables_after_it_has_started_a_compute(tmp_path):
     found = served(f"GO = {str(tmp_path / 'go')!r}\n{SWEEP}")
     assert found.splitlines() == [str([[k] * 19 for k in range(3)])] * 4

@@ -77,7 +77,7 @@ def seen(tmp_path_factory):
     return found
 
 
-@pytest.mark.sample(1)
+@pytest.mark.redis
 @pytest.mark.parametrize("name", NAMES)
 def test_program_sees_what_it_sees_under_celery(seen, name):
     assert not seen["celery"][name][-1].startswith("raised")

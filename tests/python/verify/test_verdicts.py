@@ -33,6 +33,7 @@ def checked_report(body):
     return report
 
 
+@pytest.mark.thorough(both_modes=True)
 def test_only_what_the_run_on_tessera_has_written_is_equal():
     ones = xr.Dataset({"v": ("t", np.ones(400))})
     ones.to_zarr(
@@ -181,6 +182,7 @@ def test_the_manual_lists_the_known_differences():
     ]
 
 
+@pytest.mark.thorough(both_modes=True)
 def test_what_surrounds_the_values_is_compared_too():
     report = checked_report("""
         import h5py, netCDF4, xarray as xr

@@ -94,6 +94,7 @@ def test_every_form_of_to_hdf5_is_read_back():
     assert list(lines_under("Different", report)) == [6, 7, 8]
 
 
+@pytest.mark.thorough(both_modes=True)
 def test_a_deferred_write_is_one_result_however_it_is_computed():
     status, report = verified("""
         import tempfile, xarray as xr
@@ -159,6 +160,7 @@ def test_random_numbers_that_pass_through_a_file_are_no_difference():
     assert list(lines_under("Not compared", report)) == [5, 6]
 
 
+@pytest.mark.thorough(both_modes=True)
 def test_iteration_and_the_writers_of_frames_and_bags_are_observed():
     status, report = verified("""
         import pandas as pd, dask.dataframe as dd, dask.bag as db

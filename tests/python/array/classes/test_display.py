@@ -102,7 +102,7 @@ def test_unknown_sizes_are_shown_without_a_compute():
     assert not calls
 
 
-@pytest.mark.skipif(browser.PROGRAM is None, reason="Chromium is not installed")
+@pytest.mark.browser
 def test_labels_are_whole_apart_and_in_the_colour_of_the_text(tmp_path):
     arrays = "".join(thirds(shape)._repr_html_() for shape in [*SHAPES, (10**6, 1, 10**5, 10**4)])
     page = tmp_path / "arrays.html"

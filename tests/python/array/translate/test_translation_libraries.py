@@ -144,6 +144,7 @@ CHOICES = {
 
 
 @pytest.mark.parametrize("dtype", ["?", "u1", "i2", "i8", "f4", "f8"])
+@pytest.mark.thorough(both_modes=True)
 def test_the_where_of_xarray_has_its_dtypes_and_values(dtype):
     values = abs(VALUES).astype("i2" if dtype == "?" else dtype).astype(dtype)
     x = da.from_array(values, chunks=(5, 4))

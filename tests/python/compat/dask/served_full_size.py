@@ -28,6 +28,7 @@ def anomalies(path):
     return months - months.mean()
 
 
+@pytest.mark.thorough
 def test_a_flux_of_two_anomalies_holds_neither_source(tmp_path):
     flux = (anomalies(tmp_path / "u") * anomalies(tmp_path / "v")).mean("time")
     assert held_bytes(flux.data) < 0.01 * 1.5e12
@@ -38,6 +39,7 @@ def test_a_flux_of_two_anomalies_holds_neither_source(tmp_path):
     [lambda x: x.polyfit("time", 1).polyfit_coefficients, lambda x: x.rolling(time=7).mean()],
     ids=["trend", "window"],
 )
+@pytest.mark.thorough
 def test_anomalies_that_are_cut_into_series_are_read_again(tmp_path, follow):
     assert held_bytes(follow(anomalies(tmp_path)).data) < 0.01 * 1.5e12
 

@@ -97,6 +97,7 @@ def test_the_extension_is_loaded_late_and_long_computes_show_a_bar(kernel):
     assert run("client.submit(distributed.print, 'hello').result()") == [("stream", "hello\n")]
 
 
+@pytest.mark.thorough(both_modes=True)
 def test_a_notebook_continues_after_errors_and_an_interrupt(kernel, tmp_path):
     for start in (0, 20, 40):
         TABLE[start : start + 20].to_csv(tmp_path / f"readings-{start}.csv", index=False)

@@ -60,6 +60,7 @@ def failing_early():
     [["0:999:19", "--failures", "2"], ["3:5", "--failures", "0", "--kills", "1", "--client"]],
     ids=["embedded", "client"],
 )
+@pytest.mark.thorough(both_modes=True)
 def test_some_programs_of_the_gate_keep_the_rule(arguments):
     command = [sys.executable, "-m", "tessera", "-m", "differential.faults", *arguments]
     subprocess.run(command, cwd=pathlib.Path(__file__).parents[2], check=True, timeout=1500)
@@ -174,11 +175,11 @@ def test_a_template_that_regions_fill_is_an_ordinary_store(zarr_format):
     assert not [name for name in files() if ".tessera" in name]
 
 
-@pytest.mark.parametrize("place", ["directory", "bucket"])
-def test_only_a_write_of_the_same_elements_ends_the_record_of_a_region(place, options, tmp_path):  # noqa: F811
-    url, given = (
-        ("a.zarr", None) if place == "directory" else (f"s3://data/{tmp_path.name}", options)
-    )
+@pytest.mark.parametrize("place", ["directory", pytest.param("bucket", marks=pytest.mark.minio)])
+def test_only_a_write_of_the_same_elements_ends_the_record_of_a_region(place, request, tmp_path):
+    url, given = "a.zarr", None
+    if place == "bucket":
+        url, given = f"s3://data/{tmp_path.name}", request.getfixturevalue("options")
     OLD.to_zarr(url, storage_options=given)
 
     def write(x, start, stop):
@@ -197,6 +198,7 @@ def test_only_a_write_of_the_same_elements_ends_the_record_of_a_region(place, op
         da.from_zarr(url, "v", storage_options=given)
 
 
+@pytest.mark.minio
 def test_an_overwrite_in_a_bucket_warns_until_it_is_repeated(options, tmp_path):  # noqa: F811
     url, given = f"s3://data/{tmp_path.name}", {"storage_options": options}
     OLD.to_zarr(url, **given)

@@ -72,6 +72,7 @@ def test_save_mfdataset_changes_no_file_if_one_fails(anywhere):
 
 @ENGINES
 @pytest.mark.parametrize("dtype", ["i2", "u4", "f4", "f8"])
+@pytest.mark.thorough(both_modes=True)
 def test_a_loaded_variable_is_compressed_by_the_engine(monkeypatch, engine, dtype):
     values = np.random.default_rng(0).integers(99, size=(601, 1003)).astype(dtype)
     encoding = {"zlib": True, "complevel": 1, "chunksizes": (250, 500)}

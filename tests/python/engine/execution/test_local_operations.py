@@ -38,6 +38,7 @@ def predicted_peak(x):
 
 @pytest.mark.parametrize("dtype", ["u1", "f2", "f4", "c8", "bool"])
 @pytest.mark.parametrize(("axis", "thickness"), [(0, 1), (1, 7)])
+@pytest.mark.thorough(both_modes=True)
 def test_maps_are_taken_in_any_order(dtype, axis, thickness):
     steps = 300 // np.dtype(dtype).itemsize
     values = noise(steps, 256, 257, dtype=dtype).swapaxes(0, axis).copy()
@@ -49,6 +50,7 @@ def test_maps_are_taken_in_any_order(dtype, axis, thickness):
 
 @pytest.mark.parametrize("statistic", ["mean", "std", "first", "max"])
 @pytest.mark.parametrize("thickness", [1, 7])
+@pytest.mark.thorough(both_modes=True)
 def test_recurring_groups_of_large_maps(statistic, thickness):
     values = noise(800, 80, 81)
     values[values < 5] = np.nan
@@ -145,6 +147,7 @@ def test_windows_have_the_same_bits_on_thin_chunks(window):
 
 @pytest.mark.parametrize("chunks", [(1, -1, -1), (11, 200, -1), (150, -1, -1)])
 @pytest.mark.parametrize("skipna", [False, True])
+@pytest.mark.thorough(both_modes=True)
 def test_trends_of_series_with_gaps(chunks, skipna):
     values = noise(703, 201, 130)
     if skipna:

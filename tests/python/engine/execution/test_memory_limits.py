@@ -185,6 +185,7 @@ assert "fused" in y.data.explain()
 """
 
 
+@pytest.mark.thorough(both_modes=True)
 def test_parts_shrink_with_the_limit_and_keep_their_bits(tmp_path):
     values = np.random.default_rng(0).random((301, 257, 480), "f4")
     times = {"time": xr.date_range("2001-01-01", periods=len(values))}
@@ -208,6 +209,7 @@ y.to_zarr({path!r} + "-result")
 
 
 @pytest.mark.parametrize(("boundary", "mode"), [("reflect", "symmetric"), ("periodic", "wrap")])
+@pytest.mark.thorough(both_modes=True)
 def test_an_overlap_goes_down_the_columns_of_a_cube_whose_layers_do_not_fit(
     tmp_path, boundary, mode
 ):

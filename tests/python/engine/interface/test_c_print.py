@@ -49,6 +49,7 @@ def random_array(rng, shape, dtype):
 
 
 @pytest.mark.parametrize("dtype", TYPES)
+@pytest.mark.thorough(both_modes=True)
 def test_random_arrays_have_the_text_of_numpy(session, dtype):
     rng = np.random.default_rng(TYPES.index(dtype))
     for shape in SHAPES * (20 if dtype[0] in "fc" else 2):

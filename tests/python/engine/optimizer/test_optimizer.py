@@ -433,6 +433,7 @@ def test_a_reduction_does_not_store_the_result_of_a_function_that_sees_its_chunk
 @pytest.mark.parametrize("dtype", ["f4", "i2", "c16"])
 @pytest.mark.parametrize("axis", [0, 1])
 @pytest.mark.parametrize("steps", [1, (2, 1, 3, 2) * 6, 20])
+@pytest.mark.thorough(both_modes=True)
 def test_rows_of_a_table_are_looked_up_in_the_chunks_of_their_reader(dtype, axis, steps):
     table = np.moveaxis(numbers(3, 200, 400).astype(dtype), 0, axis)
     values = np.moveaxis(numbers(48, 200, 400).astype(dtype), 0, axis)

@@ -150,6 +150,7 @@ def check_random_slices():
 
 
 @pytest.mark.parametrize("divisor", [1, 4096])
+@pytest.mark.thorough(both_modes=True)
 def test_random_slices_that_are_computed_together_have_their_values(tmp_path, divisor):
     paths = os.pathsep.join([str(Path(__file__).parent), *map(os.path.abspath, sys.path)])
     variables = os.environ | {"TESSERA_THRESHOLD_DIVISOR": str(divisor), "PYTHONPATH": paths}

@@ -12,16 +12,13 @@ import pytest
 import tessera.array as da
 from cuts import same
 from daemons import PATIENCE, Daemons, until
-from programs import find_program, needs_program
+from programs import find_program
 from tessera.distributed import Client
 from test_buckets import AWKWARD
 from test_zarr import A
 
 KEY, SECRET, REGION = "tessera", "made/up+secret", "eu-west-3"
-pytestmark = [
-    needs_program("minio"),
-    pytest.mark.filterwarnings("ignore::UserWarning"),
-]
+pytestmark = [pytest.mark.minio, pytest.mark.filterwarnings("ignore::UserWarning")]
 
 
 def free_address():
