@@ -121,6 +121,8 @@ def rate_of(limit: str | float | None) -> float:
 class Registration:
     """One task in one queue."""
 
+    RETRY_PREFIX = b"\f"  # a report with this prefix is not logged
+
     def __init__(self, task: Task, queue: str) -> None:
         self._task, self._queue, self._conf = task, queue, task.app.conf
         self.rate = 0.0 if self._conf.worker_disable_rate_limits else rate_of(task.rate_limit)
@@ -306,12 +308,14 @@ class Registration:
             error = error.exc or error
         report = threads.detailed_report_of(threads.without_own_frames(error))
         if verdict == IS_RETRIED:
-            report = b"\f" + report  # a report with this prefix is not logged
+            report = self.RETRY_PREFIX + report
         return verdict, pause, report
 
 
 class BareRegistration(Registration):
     """A task under its bare name, for C and for futures. They send no header, and open no envelope."""
+
+    RETRY_PREFIX = b""  # the report becomes the failure if the call has no retries left
 
     def __init__(self, task: Task, queue: str) -> None:
         super().__init__(task, queue)

@@ -75,6 +75,6 @@ def failed(status: str, text: str) -> Meta:
 def in_progress(progress: Any) -> Meta:
     """Return the Meta of an unfinished task, from the value that the scheduler has for it."""
     if isinstance(progress, bytes):
-        text = progress.decode(errors="replace").replace("\f", "", 1)
+        text = progress.decode(errors="replace").replace("\fraised ", "raised ", 1)
         return failed("TESS_EIO", text)._replace(state=states.RETRY)
     return Meta() if progress is None else reported(*progress)

@@ -16,7 +16,7 @@ from daemons import PATIENCE, Daemons
 from offered_tasks import app
 from tessera.celery import Signature, chord, exceptions
 from tessera.celery.result import AsyncResult
-from tessera.distributed import Client
+from tessera.distributed import Client, get_client
 
 LIBRARIES = pathlib.Path(os.environ["TESSERA_BIN"]).parent / "lib"
 MODULES = ("examples/module/tasks.c", "tests/planted/unruly_tasks.c")
@@ -213,3 +213,13 @@ def test_only_the_workers_of_its_queue_offer_a_task_by_its_bare_name(cluster):
 
 def test_the_time_limit_of_a_task_holds_for_a_call_from_c(cluster):
     assert "TimeLimitExceeded" in from_c(cluster, "deaf")[2]
+
+
+@pytest.mark.parametrize("retries", [0, 1])
+def test_a_future_without_retries_left_raises_the_reason_for_the_retry(
+    cluster: Daemons, retries: int
+) -> None:
+    with pytest.raises(OSError, match=f"^try {retries}"):
+        get_client().submit(offered.flaky, 9, retries=retries).result(PATIENCE)
+    with pytest.raises(ValueError, match=f"^{retries}"):
+        get_client().submit(offered.insistent, retries=retries).result(PATIENCE)
