@@ -192,6 +192,11 @@ def with_child(x):
     return x
 
 
+@app.task
+def described(value: object) -> list[object]:
+    return [type(value).__name__, value]
+
+
 @app.task(name="routed", queue="elsewhere")
 def routed():
     return "here"

@@ -18,6 +18,7 @@ from typing import Any
 from tessera import _core
 from tessera._distributed.calls import threads
 from tessera._runtime import clock, tickets
+from tessera._runtime.tickets import Keywords
 from tessera._util.tagged import Failure
 from tessera.celery import _content, _outcome, _send, _trace, exceptions, signals, states
 from tessera.celery._content import SCALARS
@@ -138,7 +139,7 @@ class Registration:
 
     def __call__(self, arguments: list[Any]) -> Any:
         request = Context.__new__(Context)
-        kwargs = dict(arguments.pop()) if arguments and type(arguments[-1]) is Envelope else {}
+        kwargs = dict(arguments.pop()) if arguments and type(arguments[-1]) is Keywords else {}
         request._number, request.retries, _ = _core.request()  # type: ignore[misc]
         request._task, request._queue, request.called_directly = self._task, self._queue, False
         request.args, request.kwargs = arguments, kwargs
@@ -202,6 +203,8 @@ class Registration:
     def _take_feed(self, request: Context) -> Envelope | None:
         """Return how the task ends if it cannot run. Otherwise replace the feed by its values."""
         header = request._header
+        recognized = functools.partial(_outcome.recognized, may_be_old="is_marked" not in header)
+        header["feed"] = _mapped(recognized, header["feed"], header.get("feed_ids"))
         pairs = list(_leaves(header["feed"], header.get("feed_ids")))
         envelopes = [value for value, _ in pairs if type(value) is Envelope]
         if any("forward" in one for one in envelopes):
@@ -284,7 +287,7 @@ class Registration:
         if state != states.SUCCESS:
             shown, meta = request._reported or (states.PENDING, None)
             return Envelope(NOT_RUN, state=shown, value=meta)
-        envelope = Envelope()
+        envelope: dict[str, Any] = {}
         if self._ignores(request):
             envelope["state"] = states.PENDING
         if "next" in request._header and not request.chain:
@@ -323,7 +326,7 @@ class BareRegistration(Registration):
 
     def __call__(self, arguments: list[Any]) -> Any:
         threads.process.prepare()
-        if arguments and type(arguments[-1]) is Envelope:
+        if arguments and type(arguments[-1]) is Keywords:
             arguments[-1].pop("", None)  # a result that the call has only waited for
         outcome = super().__call__(arguments)
         if type(outcome) is not Envelope:

@@ -2,13 +2,17 @@
 """What the queue holds for a task, as one of Celery's states.
 
 A result is normally the value itself. If there is more to say it is an *envelope*, which has the
-type of keywords and so cannot be a task's own value. Its keys are all optional:
+type of keywords and the key MARK. A task in C can return keywords too, and those are a dict.
+The other keys of an envelope are all optional:
 
 value, pickled   the result
 state            the state, if it is not SUCCESS
 stops            tasks that take this result do not run
 children         the tasks that it has called
 forward          the id of a task that has taken its place
+
+Releases up to 0.6.0 wrote no MARK. Where a result may be that old, the exact forms of their
+envelopes count as well.
 """
 
 import re
@@ -16,11 +20,50 @@ from typing import Any, NamedTuple, cast
 
 from tessera._runtime import tickets
 from tessera._runtime.stored import exception_class
-from tessera.celery import _content, exceptions, states
+from tessera.celery import _content, _ids, exceptions, states
 
-Envelope = tickets.Keywords
-
+MARK = "tessera.envelope"
 UNKNOWN = "the scheduler does not know the task"
+
+
+class Envelope(tickets.Keywords):
+    """It arrives as plain keywords, which `recognized` converts back."""
+
+    def __init__(self, *args: Any, **fields: Any) -> None:
+        super().__init__(*args, **fields)
+        self[MARK] = True
+
+
+def _is_old_envelope(fields: dict[str, Any]) -> bool:
+    match fields:
+        case {"forward": str(name), **rest}:
+            return not rest and _ids.text_of(_ids.number_of(name)) == name
+        case {"failure": [str(status), str()], **rest}:
+            return not rest and status.startswith("TESS_")
+        case {"state": str(), "stops": True, **rest} if rest.keys() <= {"value"}:
+            return True
+        case {"pickled": bytes(), **rest}:
+            pass
+        case {"value": _, **rest} if rest:
+            pass
+        case _:
+            return False
+    return all(map(_is_old_remark, rest.items()))
+
+
+def _is_old_remark(field: tuple[str, Any]) -> bool:
+    match field:
+        case ("state", str(states.PENDING)) | ("stops", True) | ("children", [[[str(), _], _], *_]):
+            return True
+    return False
+
+
+def recognized(result: Any, may_be_old: bool) -> Any:
+    """Return a result of the queue with keywords converted to an Envelope or a dict."""
+    if type(result) is not tickets.Keywords:
+        return result
+    is_envelope = MARK in result or (may_be_old and _is_old_envelope(result))
+    return Envelope(result) if is_envelope else dict(result)
 
 
 class Meta(NamedTuple):

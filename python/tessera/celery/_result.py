@@ -24,7 +24,7 @@ NEVER_JOIN = (
 
 KILLING = ("NONE", "TERM", "KILL", "9", "15")
 
-_MORE = Envelope()  # in place of a result that needs a closer look
+_MORE = tickets.Keywords()  # in place of a result that needs a closer look
 _asking = threading.Lock()  # for ticket_progress()
 
 
@@ -62,6 +62,7 @@ class AsyncResult:
     _id: str | None = None
     _is_confirmed = True
     _is_bare = False  # the result is never an envelope
+    _may_be_old = True  # the result may be an envelope without _outcome.MARK
     _home: Any = None
     _handle: object = None
     _followed: int = 0  # the number of the task that has taken this one's place
@@ -119,7 +120,7 @@ class AsyncResult:
         if not self._attach(self._followed or self._number) and not self._followed:
             number = _ids.number_in_hex(self._name)  # second, since a `task_id` may look the same
             if number and self._attach(number):
-                self._followed = number
+                self._followed, self._may_be_old = number, False
         return self._handle
 
     def _ticket(self) -> tickets.Ticket:
@@ -133,12 +134,14 @@ class AsyncResult:
         while self._final is None and (handle := self._open()) is not None:
             if (status := _core.ticket_status(handle)) == "TESS_RUNNING":
                 break
-            value = _core.ticket_outcome(handle, self._home)
+            outcome = _core.ticket_outcome(handle, self._home)
+            value = _outcome.recognized(outcome, self._may_be_old)
             if status != "TESS_OK":
                 self._final = _outcome.failed(status, value)
             elif type(value) is not Envelope:
                 self._final = Meta(states.SUCCESS, value)
             elif "forward" in value:
+                self._may_be_old = _outcome.MARK not in outcome
                 self._followed, self._handle = _ids.number_of(value["forward"]), None
             else:
                 state = value.get("state", states.SUCCESS)
@@ -251,7 +254,7 @@ class AsyncResult:
             value = _core.ticket_take(
                 handle, self._home, 0 if timeout and timeout < 1 else 20, _MORE
             )
-            if type(value) is not Envelope:
+            if type(value) is not tickets.Keywords:
                 return value
         meta = self._wait(timeout, interval, on_message, on_interval)
         if propagate and meta.state in states.PROPAGATE_STATES:

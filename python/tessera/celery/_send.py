@@ -192,6 +192,7 @@ def _take_header(options: dict[str, Any]) -> dict[str, Any]:
             header[key] = _content.as_json(links)
     if (feed := options.pop("feed", None)) is not None:
         header["feed"] = _tickets_of(feed)
+        header["is_marked"] = True  # the envelopes in the feed have _outcome.MARK
         if isinstance(feed, ResultSet):
             header["feed_ids"] = _ids_of(feed)
             if feed.parent is not None and ("link_error" in header or not feed.results):
@@ -222,7 +223,7 @@ def call(
 ) -> AsyncResult:
     """Submit to the queue, and return the result."""
     result = AsyncResult.__new__(AsyncResult)
-    result.app, result._is_confirmed = app, False
+    result.app, result._is_confirmed, result._may_be_old = app, False, False
     result._number = number = number or _ids.new_number()
     try:
         result._home = home = tickets.session()

@@ -14,13 +14,26 @@ import offered_tasks as offered
 import pytest
 from daemons import PATIENCE, Daemons
 from offered_tasks import app
-from tessera.celery import Signature, chord, exceptions
+from tessera._runtime.tickets import Keywords
+from tessera.celery import Signature, _outcome, chord, exceptions
 from tessera.celery.result import AsyncResult
 from tessera.distributed import Client, get_client
 
 LIBRARIES = pathlib.Path(os.environ["TESSERA_BIN"]).parent / "lib"
 MODULES = ("examples/module/tasks.c", "tests/planted/unruly_tasks.c")
 IN_C = {"queue": "tessera.functions"}
+
+# Returns its last argument, which may be keywords.
+LAST = r"""
+#include <tessera.h>
+
+static tess_status last(tess_request *request)
+{
+    return request->give(request, request->arguments[request->argument_count - 1]);
+}
+
+TESS_TASKS({.name = "last", .run = last})
+"""
 
 # call FUNCTION RETRIES INTEGER... prints the task's id, the status, and the result or the error.
 CALLER = r"""
@@ -69,11 +82,12 @@ def cluster(tmp_path_factory: pytest.TempPathFactory) -> Iterator[Daemons]:
     """One runner for C, and one for Python."""
     room = tmp_path_factory.mktemp("languages")
     (room / "call.c").write_text(CALLER)
+    (room / "last.c").write_text(LAST)
     linking = f"-L{LIBRARIES}", f"-Wl,-rpath,{LIBRARIES}", "-ltessera"
     compiled(room / "call", room / "call.c", *linking)
     modules = [
         f"--module={compiled(room / f'{number}.so', '-shared', '-fPIC', folders.SOURCE / path)}"
-        for number, path in enumerate(MODULES)
+        for number, path in enumerate((*MODULES, room / "last.c"))
     ]
     with Daemons(room) as daemons:
         daemons.scheduler()
@@ -223,3 +237,40 @@ def test_a_future_without_retries_left_raises_the_reason_for_the_retry(
         get_client().submit(offered.flaky, 9, retries=retries).result(PATIENCE)
     with pytest.raises(ValueError, match=f"^{retries}"):
         get_client().submit(offered.insistent, retries=retries).result(PATIENCE)
+
+
+@pytest.mark.parametrize(
+    "keywords", [{"a": 1}, {"value": 1}, {"state": "FAILURE", "value": 7}, {"forward": "x"}]
+)
+def test_keywords_from_c_are_a_dict_also_by_id(cluster: Daemons, keywords: dict[str, Any]) -> None:
+    sent = app.send_task("last", (), keywords, **IN_C)
+    for result in (sent, app.AsyncResult(sent.id)):
+        assert (get(result), type(get(result)), result.state) == (keywords, dict, "SUCCESS")
+
+
+@pytest.mark.parametrize("keywords", [{"a": 1}, {"state": "PENDING", "stops": True}])
+def test_keywords_from_c_are_a_dict_in_workflows(
+    cluster: Daemons, keywords: dict[str, Any]
+) -> None:
+    last = app.signature("last", (), keywords, **IN_C)
+    assert get(last.delay()) == keywords
+    assert get((last | offered.described.s())()) == ["dict", keywords]
+    assert get(chord([last, offered.replaced.s(1)])(offered.described.s()))[1] == [keywords, 101]
+    relayed = (offered.add.s(1, 1) | last)()
+    assert get(relayed) == get(app.AsyncResult(relayed.id)) == keywords
+
+
+@pytest.mark.parametrize(
+    "fields",
+    [
+        {"forward": "00000000-0000-49e3-8779-b97f4a7c0001"},
+        {"failure": ["TESS_EINVAL", "no"]},
+        {"state": "PENDING", "stops": True},
+        {"state": "HALF", "stops": True, "value": 1},
+        {"state": "PENDING", "value": None},
+        {"stops": True, "children": [[["id", None], None]], "value": 1},
+        {"pickled": b"."},
+    ],
+)
+def test_envelopes_of_earlier_releases_are_recognized(fields: dict[str, Any]) -> None:
+    assert type(_outcome.recognized(Keywords(fields), may_be_old=True)) is _outcome.Envelope
