@@ -1,6 +1,7 @@
 # SPDX-License-Identifier: Apache-2.0
 """Loads a pickle from memory, also while other threads import the packages that it needs."""
 
+import contextlib
 import io
 import itertools
 import pickle
@@ -42,10 +43,15 @@ class Unpickler(pickle.Unpickler):
         super().__init__(source, buffers=buffers)
 
     def find_class(self, module: str, name: str) -> Any:
-        import_packages_of(module)
         try:
+            import_packages_of(module)
             return super().find_class(module, name)
         except AttributeError:
             if not module.startswith("tessera."):
                 raise
             return stored.attribute(module, name)  # a journal may be from an earlier release
+        except ModuleNotFoundError:
+            if module.startswith("tessera."):
+                with contextlib.suppress(AttributeError):
+                    return stored.attribute(module, name)
+            raise

@@ -207,8 +207,6 @@ MODULES = {
     "celery._task_signatures": "celery._task_methods",
     "_graph.executor": "_graph.executors.threads",
     "_graph.processes.tasks": "_graph.executors.processes",
-    "tasks": "_stored",  # only so that the next one can be imported
-    "tasks._task": "_stored.tasks",
 }
 
 # Names that are not in the successor of their module, or have another name there. Tessera's unpickler
@@ -267,5 +265,6 @@ NAMES = {
     "array._ops.convert:from_dlpack": "array._ops.io.dlpack:from_dlpack",
     "array._take:index_array": "array._ops.convert:index_array",
     "array._translate.warning:_run_rank_warning": "_stored.kernels:_run_rank_warning",
+    "tasks._task:Task": "_stored.tasks:Task",
     "tasks._task:Retry": "celery.exceptions:MaxRetriesExceededError",
 }

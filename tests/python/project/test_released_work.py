@@ -129,8 +129,20 @@ def test_the_names_that_pickles_may_have_are_found(stored):
     names = json.loads((stored / "names.json").read_text())["pickled"]
     # Of the interface tessera.tasks, a journal can hold only these.
     names = [name for name in names if not name.startswith("tessera.tasks.")]
-    for name in (*names, "tessera.tasks._task:Task", "tessera.tasks._task:Retry"):
+    for name in names:
         assert callable(pkgutil.resolve_name(name))
+    for name in ("Task", "Retry"):
+        assert callable(Unpickler(f"ctessera.tasks._task\n{name}\n.".encode()).load())
+
+
+def test_the_removed_module_of_tasks_cannot_be_imported() -> None:
+    Unpickler(b"ctessera.tasks._task\nTask\n.").load()
+    with pytest.raises(ModuleNotFoundError, match=r"tessera\.tasks"):
+        importlib.import_module("tessera.tasks")
+    with pytest.raises(ImportError, match="cannot import name 'tasks'"):
+        exec("from tessera import tasks")
+    with pytest.raises(ModuleNotFoundError, match=r"tessera\.tasks"):
+        Unpickler(b"ctessera.tasks._canvas\nSignature\n.").load()
 
 
 def test_every_row_of_the_old_names_leads_somewhere():
