@@ -26,6 +26,10 @@ MARK = "tessera.envelope"
 UNKNOWN = "the scheduler does not know the task"
 
 
+class TaskError(exceptions.TaskError, tickets.TaskError):
+    """A failure without an exception, such as that of a task in C. It is a RuntimeError too."""
+
+
 class Envelope(tickets.Keywords):
     """It arrives as plain keywords, which `recognized` converts back."""
 
@@ -109,9 +113,9 @@ def failed(status: str, text: str) -> Meta:
         )
     elif status == "TESS_ELOST":
         error = exceptions.WorkerLostError(head)
-    elif type(error) is tickets.TaskError:
+    elif type(error) in (tickets.TaskError, tickets.TimeLimitExceeded):
         raised = re.search(r": raised ([\w.]+):(\w+): (.*)", head, re.DOTALL)
-        error = _named(raised[1], raised[2], raised[3]) if raised else error
+        error = _named(raised[1], raised[2], raised[3]) if raised else TaskError(head)
     return Meta(states.FAILURE, error, trace or None)
 
 

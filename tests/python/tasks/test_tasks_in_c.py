@@ -122,8 +122,9 @@ def test_celery_calls_a_task_in_c(cluster):
 
 def test_celery_raises_the_failure_of_a_task_in_c(cluster):
     result = app.send_task("add", (1, "one"), **IN_C)
-    with pytest.raises(RuntimeError, match="argument 1 is no integer"):
+    with pytest.raises(RuntimeError, match="argument 1 is no integer") as caught:
         get(result)
+    assert isinstance(caught.value, exceptions.TaskError)
     assert result.state == "FAILURE"
     with pytest.raises(exceptions.TimeLimitExceeded):
         get(app.send_task("linger", (1,), time_limit=0.05, **IN_C))
