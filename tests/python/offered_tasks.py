@@ -12,7 +12,7 @@ import subprocess
 import time
 
 from tessera import _core
-from tessera.celery import Celery, exceptions
+from tessera.celery import Celery, Task, exceptions
 
 app = Celery("offered_tasks")
 
@@ -195,6 +195,23 @@ def with_child(x):
 @app.task
 def described(value: object) -> list[object]:
     return [type(value).__name__, value]
+
+
+@app.task(bind=True, ignore_result=True)
+def unheard(self: Task, steps: int) -> int:
+    if steps:
+        raise self.retry(args=(steps - 1,), countdown=0)
+    return 5 + self.request.retries
+
+
+@app.task(ignore_result=True, time_limit=100)
+def unheard_and_bounded() -> int:
+    return 5
+
+
+@app.task(bind=True)
+def replaced_by_unheard(self: Task) -> None:
+    self.replace(unheard.s(0))
 
 
 @app.task(name="routed", queue="elsewhere")

@@ -326,9 +326,11 @@ class BareRegistration(Registration):
 
     def __call__(self, arguments: list[Any]) -> Any:
         threads.process.prepare()
-        if arguments and type(arguments[-1]) is Keywords:
-            arguments[-1].pop("", None)  # a result that the call has only waited for
-        outcome = super().__call__(arguments)
+        keywords = arguments.pop() if arguments and type(arguments[-1]) is Keywords else Keywords()
+        keywords.pop("", None)  # a result that the call has only waited for
+        if self._task.ignore_result:  # this caller has asked for the result
+            keywords[""] = {"ignore_result": False}
+        outcome = super().__call__([*arguments, keywords])
         if type(outcome) is not Envelope:
             return outcome
         return self._await(outcome["forward"]) if "forward" in outcome else outcome.get("value")
@@ -341,6 +343,8 @@ class BareRegistration(Registration):
                 result.revoke(terminate=True)
             result._pause(tickets.SLICE_SECONDS)
         try:
+            if meta.state == states.PENDING:  # an ignored result, which the envelope still has
+                return _outcome.value_in(result._ticket().outcome(), self._conf)
             return result.maybe_throw() if meta.state in states.READY_STATES else None
         finally:
             result.forget()

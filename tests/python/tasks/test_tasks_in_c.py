@@ -185,6 +185,10 @@ def test_options_that_a_task_in_c_cannot_follow_are_refused(option):
         ("with_child", (7,), "7"),
         ("bounded", (1, 4), "0.25"),
         ("replaced", (1,), "101"),
+        ("unheard", (0,), "5"),
+        ("unheard", (2,), "7"),
+        ("unheard_and_bounded", (), "5"),
+        ("replaced_by_unheard", (), "5"),
     ],
 )
 def test_c_gets_the_bare_result_of_a_task_of_celery(cluster, name, args, result):
@@ -209,7 +213,8 @@ def test_c_limits_the_retries_that_a_task_of_celery_asks_for(cluster):
     assert from_c(cluster, "flaky", 2, retries=2)[1:] == ["TESS_OK", "2"]
     _, status, error = from_c(cluster, "flaky", 2, retries=1)
     assert (status, "OSError: try 1" in error) == ("TESS_EIO", True)
-    assert "OSError: try 3" in from_c(cluster, "flaky", 9, retries=100)[2]
+    _, status, error = from_c(cluster, "flaky", 9, retries=100)
+    assert (status, "OSError: try 3" in error) == ("TESS_EINVAL", True)
 
 
 def test_celery_reads_a_result_by_the_id_that_c_has(cluster):
@@ -227,7 +232,8 @@ def test_only_the_workers_of_its_queue_offer_a_task_by_its_bare_name(cluster):
 
 
 def test_the_time_limit_of_a_task_holds_for_a_call_from_c(cluster):
-    assert "TimeLimitExceeded" in from_c(cluster, "deaf")[2]
+    _, status, error = from_c(cluster, "deaf", retries=2)
+    assert (status, "TimeLimitExceeded" in error) == ("TESS_EINVAL", True)
 
 
 @pytest.mark.parametrize("retries", [0, 1])
@@ -275,3 +281,8 @@ def test_keywords_from_c_are_a_dict_in_workflows(
 )
 def test_envelopes_of_earlier_releases_are_recognized(fields: dict[str, Any]) -> None:
     assert type(_outcome.recognized(Keywords(fields), may_be_old=True)) is _outcome.Envelope
+
+
+def test_a_future_gets_the_result_that_celery_ignores(cluster: Daemons) -> None:
+    assert get_client().submit(offered.unheard, 0).result(PATIENCE) == 5
+    assert get(offered.unheard.delay(0)) is None
