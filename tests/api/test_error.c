@@ -56,7 +56,7 @@ Test(api_error, every_kind)
     expect(tess_full(s, shape, TESS_CHUNKS(2, 2), TESS_F64, 1), TESS_ECHUNKS, "full", "4");
     expect(tess_full(s, shape, TESS_CHUNKS(-2), TESS_F64, 1), TESS_ECHUNKS, "full", "-2");
     expect(tess_full(s, shape, tess_chunks_list(TESS_CHUNKS(1), 0, wrong, 2), TESS_F64, 1),
-           TESS_ECHUNKS, "full", "6");
+           TESS_ECHUNKS, "full", "more than the 4 elements");
     expect(tess_full_int(s, shape, TESS_CHUNKS_AUTO, (tess_dtype)77, 1), TESS_EDTYPE, "full", "77");
     expect(tess_arange(s, 0, 1, 0, TESS_CHUNKS_AUTO, TESS_F64), TESS_EINVAL, "arange", "step");
     expect(tess_linspace(s, 0, 1, -4, TESS_CHUNKS_AUTO, TESS_F64), TESS_ESHAPE, "linspace", "-4");
