@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// The instruction sets for which this build has kernels. Few files include this header, so all others
-// compile to the same objects for every value of TESSERA_KERNELS, and a compiler cache can share them.
+// The instruction sets for which this build has kernels. Few files include this header, so all
+// others compile to the same objects for every value of TESSERA_KERNELS, and can share a cache.
 
 #ifndef TSI_KERNEL_LEVELS_H
 #define TSI_KERNEL_LEVELS_H
