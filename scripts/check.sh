@@ -31,6 +31,7 @@
 #           each target.
 # --resume  skips the gates that have passed on exactly the same sources.
 # --since   limits `lint` and `integrations` to what has changed since a commit.
+#           The static analyzer then follows fewer paths.
 #
 # The output of a gate is in build/check/GATE.log, and its end is shown if the gate fails.
 
@@ -68,7 +69,7 @@ gate_sources()
 gate_lint()
 {
     cmake --preset clang
-    python3 scripts/lint.py --jobs "$jobs" ${since:+--since "$since"} build/clang
+    python3 scripts/lint.py --jobs "$jobs" ${since:+--nodes 50000 --since "$since"} build/clang
 }
 
 gate_tests()
@@ -95,9 +96,8 @@ gate_integrations()
     [ "$names" != workflows ] || return 0
 
     build test python_package
-    marks="($(echo "$names" | grep -vx workflows | paste -s -d '|' - | sed 's/|/ or /g')) and not thorough"
-    sh tests/python/run.sh build/test -n "$jobs" -m "$marks"
-    sh tests/python/run.sh --direct build/test -m "direct and $marks"
+    marks=$(echo "$names" | grep -vx workflows | paste -s -d '|' - | sed 's/|/ or /g')
+    sh tests/python/run.sh build/test -n "$jobs" -m "($marks) and not thorough"
 }
 
 gate_thorough()

@@ -55,7 +55,8 @@ tess_add_python_test(direct --direct ${PROJECT_BINARY_DIR} -m "direct and ${ordi
 set_tests_properties(python.direct PROPERTIES COST 200)
 
 # All other tests with the direct import, which includes the slow ones.
-tess_add_parallel_test(direct_thorough --direct ${PROJECT_BINARY_DIR} -m "thorough or not direct")
+tess_add_parallel_test(direct_thorough --direct ${PROJECT_BINARY_DIR}
+    -m "thorough or integration or not direct")
 
 # The slow tests that need Dask mode, and some that run in both.
 file(GLOB_RECURSE served CONFIGURE_DEPENDS RELATIVE ${python_tests} ${python_tests}/served_*.py)
