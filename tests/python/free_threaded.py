@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: Apache-2.0
-"""Tests for a free-threaded interpreter only. The gate `nogil` of scripts/check.sh names this file."""
+"""Tests for a free-threaded interpreter only. The gate `pythons` of scripts/check.sh names this file."""
 
 import importlib
 import pickle
