@@ -38,7 +38,7 @@ cmake_host_system_information(RESULT cores QUERY NUMBER_OF_LOGICAL_CORES)
 math(EXPR processes "${cores} + 1")
 function(tess_add_parallel_test name)
     tess_add_python_test(${name} ${ARGN} -n ${processes} --maxprocesses 16)
-    set_tests_properties(python.${name} PROPERTIES COST 200 PROCESSORS ${cores})
+    set_tests_properties(python.${name} PROPERTIES COST 200 PROCESSORS ${cores} TIMEOUT 5400)
 endfunction()
 
 # Two entries for the same files. NAME_thorough has the tests with that mark (python/conftest.py).
