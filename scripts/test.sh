@@ -19,13 +19,13 @@ case ${1:-} in
 esac
 
 cd "$(dirname "$0")/.."
-cores=$(nproc)
 preset=quick group="test"
 if [ "${1:-}" = --all ]; then
     preset="test" group=check
     shift
 fi
 sh scripts/install-deps.sh "$group"
+cores=$(nproc)
 
 # The build does not need the Python packages, so they are installed meanwhile.
 sh scripts/python-env.sh &
