@@ -219,6 +219,7 @@ NAMES = {
     "array._functions.unsized:_run_unpadded": "_stored.kernels:_run_unpadded",
     "_collections:Objects": "_graph.collections:Tasks",
     "_collections:_element": "_stored.objects:element",
+    "_kernels:Keeper": "array._functions.execution:FunctionHandle",
     "_recipe:Block": "_graph.task_graph:ArrayReference",
     "_recipe:Gap": "_graph.task_graph:Reference",
     "_recipe:Recipe": "_graph.task_graph:TaskGraph",
