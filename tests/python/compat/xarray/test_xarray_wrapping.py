@@ -334,13 +334,16 @@ def test_the_residuals_of_a_perfect_fit_do_not_grow_with_its_condition():
     assert found.polyfit_residuals < 1e-28 and expected.polyfit_residuals < 1e-28
 
 
-def test_a_median_in_integers_of_groups_that_do_not_occur_is_refused_as_by_flox():
+def test_a_median_of_groups_that_do_not_occur_is_that_of_flox():
     reduce = pytest.importorskip("flox.xarray").xarray_reduce
     a, by = xr.DataArray([1.0, 2, 4], dims="x"), xr.DataArray([9, 8, 9], dims="x", name="g")
-    options = {"expected_groups": np.array([3, 0]), "fill_value": 0, "dtype": "i8"}
-    for one in a.chunk(x=2), a:
+    options = {"func": "nanmedian", "expected_groups": np.array([3, 0]), "fill_value": 0}
+    made, want = (reduce(one, by, dtype="f4", **options) for one in (a.chunk(x=2), a))
+    xr.testing.assert_identical(made.compute(), want)
+    # flox refuses integers as soon as a group occurs. For lazy values, that is decided in advance.
+    for one, labels in (a.chunk(x=2), by), (a, by.copy(data=[3, 8, 9])):
         with pytest.raises(TypeError, match="integer dtype"):
-            reduce(one, by, func="nanmedian", **options).compute()
+            reduce(one, labels, dtype="i8", **options)
 
 
 @needs_bottleneck
