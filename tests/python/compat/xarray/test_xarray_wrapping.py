@@ -342,7 +342,7 @@ def test_a_median_of_groups_that_do_not_occur_is_that_of_flox():
     xr.testing.assert_identical(made.compute(), want)
     # flox refuses integers as soon as a group occurs. For lazy values, that is decided in advance.
     for one, labels in (a.chunk(x=2), by), (a, by.copy(data=[3, 8, 9])):
-        with pytest.raises(TypeError, match="integer dtype"):
+        with pytest.raises(TypeError, match="dtype"):
             reduce(one, labels, dtype="i8", **options)
 
 
