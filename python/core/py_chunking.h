@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// The chunks that the result of a shortcut has in Dask mode. python/tessera/array/_chunking defines
+// The chunks that the result of a shortcut has. python/tessera/array/_chunking defines
 // the rules; these are the few that the steps of a loop need. They list the sizes of the chunks, so
 // each returns false if there are many, and the Python code then handles the call.
 

@@ -429,14 +429,13 @@ is_set(PyObject *object, struct tsi_py_name *name)
 
 // The function of this name in _graph/layout/parts.py. It may set an exception.
 static bool
-follows_dask(PyObject *policy, PyObject *thread)
+follows_dask(PyObject *thread)
 {
-    static struct tsi_py_name shows_chunks = {.text = "shows_dask_chunks"};
     static struct tsi_py_name builds_parts = {.text = "builds_parts"};
-    return is_set(policy, &shows_chunks) && !is_set(thread, &builds_parts);
+    return !is_set(thread, &builds_parts);
 }
 
-// `self` is the tuple (kind, row, scalars, policy, thread).
+// `self` is the tuple (kind, row, scalars, thread).
 static PyObject *
 attempt(PyObject *self, PyObject *const *args, Py_ssize_t count, PyObject *keywords)
 {
@@ -452,8 +451,7 @@ attempt(PyObject *self, PyObject *const *args, Py_ssize_t count, PyObject *keywo
     if (!kind->read(&call) || call.unread != 0) {
         Py_RETURN_NONE;
     }
-    const bool has_rule = needs_chunk_rule(kind, &call) &&
-                          follows_dask(PyTuple_GetItem(self, 3), PyTuple_GetItem(self, 4));
+    const bool has_rule = needs_chunk_rule(kind, &call) && follows_dask(PyTuple_GetItem(self, 3));
     if (PyErr_Occurred() != NULL) {
         return NULL;
     }
@@ -468,10 +466,8 @@ shortcut(PyObject *, PyObject *args)
                                  "The result of an operation on plain arguments, or None."};
     const char *name = NULL;
     PyObject *scalars = NULL;
-    PyObject *policy = NULL;
     PyObject *thread = NULL;
-    if (!PyArg_ParseTuple(args, "sO!OO:shortcut", &name, &PyDict_Type, &scalars, &policy,
-                          &thread)) {
+    if (!PyArg_ParseTuple(args, "sO!O:shortcut", &name, &PyDict_Type, &scalars, &thread)) {
         return NULL;
     }
     for (int i = 0; i < KIND_COUNT; i++) {
@@ -479,7 +475,7 @@ shortcut(PyObject *, PyObject *args)
                         : strcmp(kinds[i].name, name) == 0 ? 0
                                                            : -1;
         if (row >= 0) {
-            PyObject *self = Py_BuildValue("iiOOO", i, row, scalars, policy, thread);
+            PyObject *self = Py_BuildValue("iiOO", i, row, scalars, thread);
             PyObject *function = self != NULL ? tsi_py_section_function(&method, self) : NULL;
             Py_XDECREF(self);
             return function;
@@ -521,7 +517,7 @@ PyMethodDef tsi_py_shortcut_methods[] = {
     {"is_plain", is_plain, METH_O,
      "is_plain(x, /)\n--\n\nWhether `x` is nothing but an expression of numbers, of known size."},
     {"shortcut", shortcut, METH_VARARGS,
-     "shortcut(name, scalars, policy, thread, /)\n--\n\n"
+     "shortcut(name, scalars, thread, /)\n--\n\n"
      "The shortcut of an operation. `scalars` maps types of real scalars to the names of dtypes."},
     {NULL, NULL, 0, NULL},
 };

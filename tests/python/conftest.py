@@ -79,7 +79,7 @@ def declined(monkeypatch):
 @pytest.fixture
 def numpy_index_order(monkeypatch):
     """For comparisons of any index with NumPy. Dask mode does not move the axis of a single list."""
-    monkeypatch.setattr(policy, "keeps_list_axis", False)
+    monkeypatch.setattr(policy, "indexes_like_dask", False)
 
 
 @pytest.fixture(autouse=True)

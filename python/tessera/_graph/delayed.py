@@ -321,7 +321,7 @@ def _operator(name: str, order: int) -> Callable[..., Delayed]:
     def apply(*operands: Any) -> Delayed:
         made = Delayed(getattr(operator, f"__{name}__"), *operands[::order])
         is_cheap_to_hash = all(isinstance(x, Delayed) or type(x) in SCALARS for x in operands)
-        if policy.merges_equal_calls and is_cheap_to_hash:
+        if is_cheap_to_hash:
             parts = ((x._identity,) if isinstance(x, Delayed) else key_of(x) for x in operands)
             made._identity = labelled_key(made._call[0], combined_key(order, *parts))
         return made

@@ -174,6 +174,12 @@ def get(key: str, default: Any = None) -> Any:
     return tree
 
 
+def of_clusters(key: str) -> Any:
+    """Return one of the settings whose default depends on the mode."""
+    value = get(key)
+    return known.CLUSTERS[key] if value is None else value
+
+
 def _flat(settings: Mapping[str, Any], prefix: str = "") -> dict[str, Any]:
     """The settings by their full names, with those inside nested dicts."""
     found = {}

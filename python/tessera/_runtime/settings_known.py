@@ -47,6 +47,18 @@ HONOURED = {
     "tokenize.ensure-deterministic",
 }
 
+# The defaults of the clusters that a program starts. Dask mode replaces them by Dask's.
+CLUSTERS: dict[str, Any] = {
+    "tessera.cluster.workers": 1,
+    "tessera.cluster.run-calls": "client",
+    "distributed.scheduler.allowed-failures": None,
+}
+CLUSTERS_OF_DASK = {
+    "tessera.cluster.workers": "auto",
+    "tessera.cluster.run-calls": "threads",
+    "distributed.scheduler.allowed-failures": 3,
+}
+
 SYNCHRONOUS = ("sync", "synchronous", "single-threaded")
 THREADED = ("threads", "threading")
 PROCESSES = ("processes", "multiprocessing")

@@ -12,14 +12,8 @@ in NumPy.
 
 Notes
 -----
-These differences from Dask apply to many functions. Those of chunks do not apply under
-`python -m tessera`.
+These differences from Dask apply to many functions.
 
-- Automatic chunks have about 16 MiB instead of 128 MiB. The setting `array.chunk-size` changes
-  that.
-- If the operands of an element-wise function have different chunks, the result has those of one
-  operand. Dask splits at the chunk boundaries of all.
-- The result is a lazy array even if all arguments are NumPy arrays.
 - A NumPy array that you pass as an operand is copied at the call. `from_array` and `asarray` share
   its memory instead.
 - Hints about Dask's task graph, such as `split_every` and `name`, are mostly ignored.

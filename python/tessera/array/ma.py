@@ -15,7 +15,6 @@ import numpy as np
 from tessera import _core
 from tessera._graph import collections as _collections
 from tessera._runtime import sessions as _sessions
-from tessera._util import policy
 from tessera._util import warnings as _warnings
 from tessera.array._base.adapt import has_mask
 from tessera.array._base.missing import explain_missing as _explain_missing
@@ -508,7 +507,7 @@ def average(
         Without `weights`, Dask counts the missing elements too.
     """
     each = None if weights is None else filled(weights, 0)
-    may_be_plain = policy.keeps_averages_plain and not has_mask(weights)
+    may_be_plain = not has_mask(weights)
     made, total = _rules.average(a, each, axis, keepdims, may_be_plain)
     if not has_mask(made) and is_recorded(a) and a._is_counted:
         given = a, None if each is None else asarray(each), axis, keepdims, may_be_plain

@@ -17,7 +17,6 @@ import numpy as np
 
 from tessera._graph.collections import arrays_of, has_grid, tasks_of
 from tessera._serialize.registry import registered
-from tessera._util import policy
 from tessera.array._base.adapt import has_mask
 from tessera.array._base.chunks import at_least, axes_in, is_unknown
 from tessera.array._base.dtypes import constant
@@ -383,9 +382,7 @@ def map_overlap(
         _by_arrays(boundary, len(args), "boundary"),
     )
     halos = list(map(_halos, (x.ndim for x in args), depths, ends))
-    if policy.merges_short_chunks:
-        inputs = _as_long_as_halos(inputs, halos, allow_rechunk)
-    inputs = _without_empty_chunks(inputs)
+    inputs = _without_empty_chunks(_as_long_as_halos(inputs, halos, allow_rechunk))
     axes = kwargs.get("drop_axis"), kwargs.get("new_axis")
     kept = result_chunking(inputs, kwargs.get("chunks"), *axes)
     arrays = [x.rechunk([None if label in kept else -1 for label in own]) for x, own in inputs]

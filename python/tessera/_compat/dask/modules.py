@@ -18,6 +18,7 @@ from typing import Any
 
 from tessera._compat import patches, releases
 from tessera._compat.dask import installed
+from tessera._runtime import settings_known
 from tessera._util import imports, mode, policy, versions
 
 DASK_VERSION = versions.MINIMUMS["dask"]  # whose interface is followed
@@ -297,6 +298,7 @@ def install() -> None:
     # that tasks need. This shortens that to 2**20 cycles, unless NumPy is already loaded.
     os.environ.setdefault("OPENBLAS_THREAD_TIMEOUT", "20")
     vars(policy).update(policy.IN_DASK_MODE)
+    settings_known.CLUSTERS.update(settings_known.CLUSTERS_OF_DASK)
     SOURCES.update({} if installed.is_installed() else WITHOUT_DASK)
     has_distributed = installed.is_installed() and installed.spec_of("distributed")
     has_jobqueue = has_distributed and installed.spec_of("dask_jobqueue")

@@ -201,7 +201,7 @@ def file_write(
     warn_unknown("to_netcdf", options, tuple(OPTIONS))
     for variable in variables:
         variable.use_stored_names()
-    arrays = [without_undeclared_mask(in_parts(x)) for x in sources]
+    arrays = [without_undeclared_mask("to_netcdf", in_parts(x)) for x in sources]
     return FileWrite(arrays, variables, options.get("lock", True), regions)
 
 

@@ -30,7 +30,6 @@ from tessera._util import policy
 from tessera.array._base.chunk_types import foreign_meta
 from tessera.array._chunking.calls import by_rule
 from tessera.array._chunking.general import elementwise
-from tessera.array._chunking.selections import listed
 from tessera.array._functions.origins import redeclared
 from tessera.array._grid.dask_arrays import to_dask, warn_of_shared_work
 from tessera.array._ops.convert import chunked_alike
@@ -197,7 +196,7 @@ def _interpolate_from_neighbours(
     if made is None:
         made = usual(var, indexes_coords, method, **keywords)
     is_widened = var.dtype.char in "efF" and made.dtype != var.dtype
-    if policy.widens_dtypes and is_widened and is_expression(made._data):
+    if is_widened and is_expression(made._data):
         made.data = redeclared(made.data, var.dtype)  # as xarray declares it for Dask
     return made
 
@@ -285,22 +284,6 @@ def _is_indexed_as_dask(usual: Function, /, x: Any) -> Any:
     In Dask mode, every wrapper of a lazy array has one of ours inside.
     """
     return not (_is_ours(x) or policy.passes_for_dask) and usual(x)
-
-
-@wraps(
-    "xarray.core.indexing:ArrayApiIndexingAdapter._oindex_get",
-    when=not policy.shows_dask_chunks,
-)
-def _get_outer(usual: Function, /, adapter: Any, indexer: Any) -> Any:
-    """Give a selection regular chunks, as in Dask mode, because `to_zarr` refuses others."""
-    x = adapter.array
-    if not _is_ours(x):
-        return usual(adapter, indexer)
-    for axis, index in reversed(list(enumerate(indexer.tuple))):
-        selected = x[(*[slice(None)] * axis, index, ...)]
-        is_list = isinstance(index, np.ndarray) and index.ndim == 1 and selected.size > 0
-        x = selected.rechunk(listed(x.chunks, index, axis, selected)) if is_list else selected
-    return x
 
 
 @wraps("xarray.core.indexing:ArrayApiIndexingAdapter._oindex_set")

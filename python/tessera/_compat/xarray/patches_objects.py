@@ -96,10 +96,9 @@ def _convert_for_file(usual: Function, /, self: Any, variable: Any, name: Any = 
         return encoded
     limits, rounded = np.iinfo(encoded.dtype), x.astype(np.promote_types(x.dtype, "f4")).round()
     overflows = (rounded < float(limits.min)) | (rounded >= float(limits.max + 1))
-    fate = "wrap around" if policy.overflows_like_numpy else "are stored as its limits"
     what = "a variable" if name is None else ascii(name)[:60]
     message = (
-        f"saving {what}: values that do not fit {encoded.dtype.name} {fate}; "
+        f"saving {what}: values that do not fit {encoded.dtype.name} wrap around; "
         "change dtype, scale_factor or add_offset in the encoding"
     )
     return encoded.copy(deep=False, data=make.warn_unless(encoded._data, ~overflows, message))

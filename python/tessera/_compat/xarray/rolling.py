@@ -67,7 +67,7 @@ def _like(example: Any, obj: Any, data: Any) -> Any:
 
 
 def _rolling_axes(x: Any, dtype: Any, *args: Any) -> Any:
-    return make.rolling_axes(without_undeclared_mask(x), *args).astype(dtype, copy=False)
+    return make.rolling_axes(without_undeclared_mask("rolling", x), *args).astype(dtype, copy=False)
 
 
 def _rolled(windows: Any, x: Any, name: str, min_count: int, example: Any) -> Any:

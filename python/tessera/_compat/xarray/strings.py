@@ -12,7 +12,6 @@ import numpy as np
 
 import tessera.array  # noqa: F401 - before its modules
 from tessera._graph.collections import ARRAYS, has_grid
-from tessera._util import policy
 from tessera.array._functions.origins import is_recorded
 
 _guessing: weakref.WeakSet[Any] = weakref.WeakSet()  # the steps whose widths are guesses
@@ -28,8 +27,6 @@ def of_vectorized(dtype: np.dtype[Any], first: Any) -> np.dtype[Any]:
     """Return the dtype to declare for `numpy.vectorize`, which ignores the width of strings."""
     if dtype.kind not in "SU":
         return dtype
-    if not policy.widens_dtypes:
-        return np.dtype(dtype.kind)
     if is_text(first) and first._is_counted and first.size == 0:  # no compute would correct it
         return np.dtype((dtype.kind, 1))
     is_inherited = dtype.itemsize == 0 and is_text(first) and first.dtype.kind == dtype.kind

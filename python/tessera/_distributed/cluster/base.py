@@ -25,7 +25,6 @@ from tessera._distributed.status import SchedulerView, shown, status_of
 from tessera._graph.retries import RETRIES_MAX
 from tessera._runtime import clock, settings
 from tessera._runtime.clock import seconds_of
-from tessera._runtime.settings_known import DEFAULTS
 from tessera._util import policy, shared_files
 from tessera._util.warnings import warn
 from tessera.utils import parse_bytes
@@ -94,8 +93,7 @@ def security_flags(is_insecure: bool) -> list[str]:
 def configured_scheduler_flags() -> list[str]:
     """The flags that the settings ask for. They come first, so that arguments override them."""
     settings.check_cluster()
-    key = "distributed.scheduler.allowed-failures"
-    flags = failure_flags(settings.get(key, DEFAULTS[key] if policy.retries_crashes else None))
+    flags = failure_flags(settings.of_clusters("distributed.scheduler.allowed-failures"))
     for name in ("idle-timeout", "worker-ttl"):
         value = settings.get(key := f"distributed.scheduler.{name}", settings.MISSING)
         if value is not settings.MISSING:
@@ -108,13 +106,21 @@ def configured_worker_flags() -> list[str]:
     return [] if limit is None or limit is False else [f"--spill-limit={parse_bytes(limit)}"]
 
 
+def place_of_calls() -> str:
+    """Return where the settings want delayed and submitted calls to run."""
+    place = settings.of_clusters(key := "tessera.cluster.run-calls")
+    if place not in ("client", "runners", "threads"):
+        raise ValueError(f'the setting {key} is {place!r}, not "client", "runners" or "threads"')
+    return str(place)
+
+
 def call_flags(owner: str, run_calls: str | None, allows_pickle: bool) -> list[str]:
     """The flags that say whether and where a worker runs pickled code."""
     if run_calls not in (None, "runners", "threads"):
         raise ValueError(f'{owner}: run_calls must be "runners" or "threads", not {run_calls!r}')
     if run_calls == "threads" and not allows_pickle:
         raise ValueError(f'{owner}: run_calls="threads" needs workers that allow pickle')
-    place = run_calls or ("threads" if policy.shares_interpreters else "runners")
+    place = run_calls or place_of_calls()
     if not allows_pickle:
         return []
     return ["--allow-pickle", "--run-calls=threads"] if place == "threads" else ["--allow-pickle"]

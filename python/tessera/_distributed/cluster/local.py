@@ -30,6 +30,7 @@ from tessera._distributed.cluster.base import (
     failure_flags,
     listen_flags,
     log_flags,
+    place_of_calls,
     security_flags,
 )
 from tessera._distributed.cluster.daemons import WorkDirectory
@@ -37,7 +38,6 @@ from tessera._distributed.cluster.lifetime import Lifetime, Timer
 from tessera._runtime import clock, machine, sessions, settings
 from tessera._runtime.resources import text_of
 from tessera._serialize import pickling, secrets
-from tessera._util import policy
 from tessera._util.warnings import warn, warn_unknown
 
 SETTLE_SECONDS = 5.0  # for which a new cluster waits for its workers
@@ -75,9 +75,12 @@ def check_types(what: str, arguments: Mapping[str, Any]) -> None:
 
 
 def _usual_count(processors: int, threads_per_worker: int | None) -> int:
-    """The default number of workers. Under `python -m tessera` it is Dask's."""
-    if not policy.starts_several_workers:
-        return 1
+    """Return the default number of workers. With "auto" it is Dask's."""
+    count = settings.of_clusters(key := "tessera.cluster.workers")
+    if count != "auto":
+        if not str(count).isdecimal():
+            raise ValueError(f'the setting {key} is {count!r}, not a count or "auto"')
+        return int(count)
     if threads_per_worker or processors <= 4:
         return max(1, processors // (threads_per_worker or 1))
     return next(
@@ -140,8 +143,8 @@ class LocalCluster(Cluster):
         `allow_paths`, `allow_urls` or `insecure`.
     run_calls : {"runners", "threads"}, optional
         Whether a worker runs each call in a separate process, or on a thread of its own interpreter
-        as in Dask. The default is "threads" under `python -m tessera`, and otherwise "runners". If
-        you pass it, calls run on the workers, as with `allow_pickle=True`.
+        as in Dask. The default is the setting "tessera.cluster.run-calls". If you pass it, calls
+        run on the workers, as with `allow_pickle=True`.
     allow_paths : list of str or path, optional
         The directories that the workers may access, as with `--allow-path`.
     allow_urls : list of str, optional
@@ -249,7 +252,7 @@ class LocalCluster(Cluster):
                 "insecure, because pickled code can do whatever its user can"
             )
         self.allows_pickle = not limits if allow_pickle is None else allow_pickle
-        is_expected = policy.sends_calls_to_workers and not is_threaded  # calls may share variables
+        is_expected = place_of_calls() != "client" and not is_threaded  # threads share variables
         is_requested = allow_pickle or bool(resources or run_calls)
         self.pickles_calls = self.allows_pickle and (is_requested or is_expected)
         calls = call_flags("LocalCluster", run_calls, bool(self.allows_pickle))

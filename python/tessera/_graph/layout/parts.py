@@ -13,7 +13,6 @@ from typing import Any
 from tessera import _core
 from tessera._graph.collections import Masked, tasks_of
 from tessera._runtime.chunk_sizes import axis_for_engine
-from tessera._util import policy
 
 
 class _Thread(threading.local):
@@ -25,7 +24,7 @@ this_thread = _Thread()
 
 def follows_dask() -> bool:
     """Whether the arrays that this thread builds now get Dask's chunks."""
-    return policy.shows_dask_chunks and not this_thread.builds_parts
+    return not this_thread.builds_parts
 
 
 def build_parts[Result](function: Callable[..., Result], /, *args: Any, **options: Any) -> Result:

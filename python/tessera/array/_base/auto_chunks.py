@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: Apache-2.0
-"""The automatic chunks of Dask mode. Programs rely on them, so they equal Dask's exactly."""
+"""The automatic chunks that programs see. Programs rely on them, so they equal Dask's exactly."""
 
 import math
 from collections import Counter

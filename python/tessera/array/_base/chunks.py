@@ -290,7 +290,7 @@ def normalize_chunks(
         Shape of the array. You can omit it if `chunks` lists all lengths.
     limit : int or str, optional
         Target size of automatic chunks in bytes. The default is the setting `array.chunk-size`, or
-        else 16 MiB, or 128 MiB under `python -m tessera`.
+        else 128 MiB.
     dtype : dtype, optional
         Dtype of the array. Automatic chunks require it.
     previous_chunks : tuple, optional

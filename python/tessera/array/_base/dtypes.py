@@ -11,7 +11,6 @@ from typing import TYPE_CHECKING, Any
 import numpy as np
 
 from tessera._runtime.errors import UndeclaredTypeError
-from tessera._util import policy
 from tessera._util.warnings import warn
 
 if TYPE_CHECKING:
@@ -120,8 +119,6 @@ def _misfit_message(found: np.dtype[Any], dtype: DTypeLike) -> str:
 
 
 def _misfit(found: np.dtype[Any], dtype: DTypeLike) -> TypeError:
-    if not policy.widens_dtypes:
-        return TypeError(_misfit_message(found, dtype))
     error = UndeclaredTypeError(_misfit_message(found, dtype))
     error.found = None if is_encoded(found) or is_encoded(dtype) else found.name
     return error

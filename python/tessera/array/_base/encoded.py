@@ -16,7 +16,6 @@ import numpy as np
 
 from tessera import _core
 from tessera._graph.collections import Backing
-from tessera._util import policy
 from tessera.array._base.adapt import refusal
 from tessera.array._base.calls import make
 from tessera.array._base.dtypes import dtype_name, dtype_of, has_native_order, is_encoded
@@ -145,7 +144,7 @@ def cast(x: Any, dtype: Any) -> Array:
     if backing is not None:
         return backing.cast(kind)
     if x._encoded is None and x._origin is None and not is_encoded(kind):
-        wraps = policy.overflows_like_numpy and kind.kind in "iu" and x.dtype.kind == "f"
+        wraps = kind.kind in "iu" and x.dtype.kind == "f"
         return _wrapped(x, kind) if wraps else make.cast(x, dtype_name(kind))
     made: Array = x._converted(kind)
     return made

@@ -12,6 +12,7 @@ import numpy as np
 
 from tessera._graph.collections import Masked
 from tessera._runtime.errors import UndeclaredMaskError
+from tessera._util import policy
 from tessera._util.nested import leaves
 
 MISSING, HARD = 1, 2
@@ -76,6 +77,24 @@ def with_invalid_as_nan(x: Any) -> Any:
     known: Any = x
     is_whole = known._hides_nothing or known.dtype.kind not in "fc"
     return known.data if is_whole else known.filled(np.nan)
+
+
+def check_loss(name: str, *, is_clear: bool) -> None:
+    """Raise an error if the function `name` may not drop a mask, as it does in NumPy and Dask."""
+    if not is_clear and not policy.drops_masks:
+        raise ValueError(
+            f"{name}: the result would lose the mask of an argument, as it does in NumPy and Dask; "
+            "pass x.filled(value) or ma.getdata(x)"
+            + (", or call ma.where to keep the mask" if name == "where" else "")
+        )
+
+
+def without_its_mask(name: str, x: Any) -> Any:
+    """Return the elements of `x` for the function `name`, which drops masks."""
+    if not isinstance(x, (Masked, np.ma.MaskedArray)):
+        return x
+    check_loss(name, is_clear=clearness(x) >= DERIVED)
+    return x.data if isinstance(x, Masked) else np.asarray(x)
 
 
 def clearness(*values: Any) -> int:

@@ -17,7 +17,6 @@ import numpy as np
 
 from tessera import _core
 from tessera._graph.layout.parts import this_thread
-from tessera._util import policy
 
 if TYPE_CHECKING:
     from tessera.array._classes.array import Array
@@ -30,7 +29,7 @@ COMPOSED = {"clip", "nanargmax", "nanargmin", "nanstd", "nanvar", "nextafter", "
 ROUTINES = ("assign", "dot", "matmul", "roll", "slice", "transpose")
 
 BY_NAME: dict[str, Callable[..., Array | None]] = {
-    name: _core.shortcut(name, SCALARS, policy, this_thread)
+    name: _core.shortcut(name, SCALARS, this_thread)
     for name in (*_core.ELEMENTWISE, *_core.REDUCTIONS, *ROUTINES)
     if name not in COMPOSED
 }

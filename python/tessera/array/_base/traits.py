@@ -46,7 +46,7 @@ class Masks(enum.Enum):
 
 
 class Loss(enum.Enum):
-    """When NumPy and Dask drop a mask that the rule would keep. Dask mode then drops it too."""
+    """When NumPy and Dask drop a mask that the rule would keep. The public entry drops it too."""
 
     NEVER = enum.auto()
     ALWAYS = enum.auto()
@@ -86,7 +86,7 @@ class Traits(NamedTuple):
     # even if the function returns a narrower one.
     uses_declared_dtype: bool = False
 
-    # NumPy's ufunc, if it computes short integers in float16 or float32. Dask mode then does too.
+    # NumPy's ufunc, if it computes short integers in float16 or float32. The public entry does too.
     short_floats: Any = None
 
     masks: Masks = Masks.NONE
@@ -96,7 +96,7 @@ class Traits(NamedTuple):
     # nothing, because it divides in numpy.ma, or orders what an earlier step has masked.
     heeds_clear_masks: bool = False
     loses_masks: Loss = Loss.NEVER
-    resets_fill_value: bool = False  # as NumPy does, and Dask mode therefore too
+    resets_fill_value: bool = False  # as NumPy does
     neutral: int = 0  # the element that does not change a scan
     grids: Grids = Grids.PASSED
     replay: Replay = Replay.CALL
@@ -119,7 +119,7 @@ class Traits(NamedTuple):
     # Dask's function fails on shorter chunks of the first argument, so it gets them merged. This
     # takes the arguments of the call, and returns the least size for some axes.
     least_chunks: Callable[..., dict[int, int]] | None = None
-    # Like NumPy's ufuncs, it returns a data frame for a data frame in Dask mode.
+    # Like NumPy's ufuncs, it returns a data frame for a data frame.
     takes_frames: bool = False
 
     def takes_masks(self, call: Any) -> bool:

@@ -120,7 +120,7 @@ def apply_rule(rule: Rule, call: Call, run: Callable[[Any, dict[str, Any]], Any]
 def by_rule[Result](
     rule: Rule, function: Callable[..., Result], /, *args: Any, **options: Any
 ) -> Result:
-    """Call a function whose values do not depend on chunks. In Dask mode, `rule` gives those."""
+    """Call a function whose values do not depend on chunks. `rule` gives those."""
     if not follows_dask():
         return function(*args, **options)
     call = Call(function, args, options)

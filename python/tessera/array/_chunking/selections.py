@@ -48,8 +48,7 @@ def listed(chunks: Sequence[Axis], index: Any, axis: int, made: Any) -> list[Axi
     chunk_bytes = math.prod(map(largest, replaced(chunks, axis, (step,)))) * made.itemsize
     if count > max(2 * length, step * MANY_CHUNKS) and chunk_bytes < SMALL_CHUNK_BYTES:
         return replaced(chunks, axis, regular(count, largest(made.chunks[axis])))
-    sizes = selected(chunks[axis], count) if policy.shows_dask_chunks else regular(count, step)
-    return replaced(chunks, axis, sizes)
+    return replaced(chunks, axis, selected(chunks[axis], count))
 
 
 def _is_basic(entry: Any) -> bool:
@@ -107,7 +106,7 @@ def in_local_parts(x: Any, key: Any, made: Any) -> Any:
     The engine takes such runs without a shuffle, but then divides the other axes. That rechunk is
     a shuffle, and the next operation would run it. It is undone where programs do not see parts.
     """
-    if not (this_thread.builds_parts and policy.shows_dask_chunks):
+    if not this_thread.builds_parts:
         return made
     key = _entries(key)
     lists = [entry for entry in key if not _is_basic(entry)]
@@ -146,7 +145,7 @@ def indexed(call: Call, made: Any) -> Sequence[Axis] | None:
         return chunks
     places = [i for i, x in enumerate(key) if not (x is None or x is ... or isinstance(x, slice))]
     are_adjacent = places[-1] - places[0] < len(places)
-    if len(lists) == 1 and made.ndim == len(chunks) and (are_adjacent or policy.keeps_list_axis):
+    if len(lists) == 1 and made.ndim == len(chunks) and (are_adjacent or policy.indexes_like_dask):
         return _along(chunks, lists[0], axes[0], made)
     if len(lists) == 1 and isinstance(lists[0], _core.Array) and len(chunks) == 1:
         return lists[0].chunks

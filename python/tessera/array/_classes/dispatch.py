@@ -1,10 +1,10 @@
 # SPDX-License-Identifier: Apache-2.0
 """The point at which a call of a public function or method goes to the engine, or elsewhere.
 
-`enter` is the public entry. Only there does Dask mode change the meaning of a call, or pass it to
+`enter` is the public entry. Only there does a call follow Dask's conventions, or pass to
 Dask. `dispatch` then chooses an implementation from the arguments and the operation's record. If an
 argument is masked or needs a grid of Python tasks, the call goes to array/_grid/rules.py. If one has
-an unknown size, the call may be recorded. In Dask mode, the result gets its chunks from
+an unknown size, the call may be recorded. The result gets its chunks from
 array/_chunking. Other operations call `dispatch` through `internal.py`.
 """
 
@@ -22,7 +22,7 @@ from tessera._graph.layout.parts import follows_dask
 from tessera._runtime import stored
 from tessera._runtime.dry_run import ComputeNeeded, dry_run
 from tessera._runtime.errors import UndeclaredError
-from tessera._util import hooks, policy
+from tessera._util import hooks
 from tessera._util.nested import leaves, mapped
 from tessera.array._base import shortcuts
 from tessera.array._base.adapt import CORRECTABLE, MASKS, UNSIZED, need_of
@@ -177,10 +177,9 @@ def _here_or_by_dask(
 
 
 def enter(name: str, function: Callable[..., Any], args: Any, options: dict[str, Any]) -> Any:
-    """Like `dispatch`, but for a call from a program, to which the policies of Dask mode apply."""
+    """Like `dispatch`, but for a call from a program, which follows the conventions of Dask."""
     traits = traits_of(name)
-    may_take_frames = traits.takes_frames and policy.keeps_frames
-    if may_take_frames and (made := apply_to_frames(name, args, options)) is not NotImplemented:
+    if traits.takes_frames and (made := apply_to_frames(name, args, options)) is not NotImplemented:
         return made
     if traits.short_floats and options.get("dtype") is None and has_short_integers(args):
         args = with_short_floats(traits.short_floats, args)

@@ -13,7 +13,6 @@ from typing import Any
 
 import numpy as np
 
-from tessera._util import policy
 from tessera._util.nested import leaves, mapped
 from tessera.array._base.adapt import become, has_mask
 from tessera.array._base.calls import make
@@ -35,7 +34,6 @@ from tessera.array._classes.masked import (
 from tessera.array._functions.origins import redeclared
 from tessera.array._ops.convert import WEAK, asarray, without_mask
 from tessera.array._ops.elementwise.table import assigned_to_out
-from tessera.array._ops.indexing.keys import warn_of_masked_condition
 
 Function = Callable[..., Any]
 
@@ -79,15 +77,8 @@ OPERATORS = {
 
 
 def as_index(x: Any) -> Any:
-    """Remove the mask of an index. A condition that is missing does not hold."""
-    if not isinstance(x, MaskedArray):
-        return x
-    if policy.ignores_index_masks:
-        return x.data
-    if x.dtype != bool:
-        return without_mask(x, "x[…]")
-    warn_of_masked_condition()
-    return x.filled(False)
+    """Remove the mask of an index. As in NumPy, its data selects."""
+    return x.data if isinstance(x, MaskedArray) else x
 
 
 def _protected(old: MaskedArray, new: MaskedArray) -> MaskedArray:
@@ -121,8 +112,7 @@ def moved(name: str, args: Any) -> Any:
     def joined(data: Any, mask: Any, hardness: Any = None) -> Any:
         made = found[0].like(data, mask)._hardened(hardness)
         made._was_clear, made._hides_nothing = clearness(*found), hide_nothing(args)
-        may_reset = traits.parameters[0] == "X" and policy.resets_fill_values
-        if may_reset and len({repr(x.fill_value) for x in found}) > 1:
+        if traits.parameters[0] == "X" and len({repr(x.fill_value) for x in found}) > 1:
             made.fill_value = None
         return made
 
@@ -173,7 +163,7 @@ def _united(name: str, function: Function, args: Any, options: dict[str, Any]) -
         return tuple(first._view(x, mask) for x in made)
     made = first._view(made, mask)
     made._hides_nothing = name not in DOMAINS and hide_nothing(given)
-    if traits_of(name).resets_fill_value and policy.resets_fill_values:
+    if traits_of(name).resets_fill_value:
         made.fill_value = None
     return made
 
@@ -200,13 +190,9 @@ def _reduced_without_gaps(
     mask = nowhere(made)
     if divides := name.removeprefix("nan") in ("mean", "var", "std"):
         mask = with_invalid_quotients(mask, made)
-    result = x.like(made, mask) if _keeps_fill_value(name) else MaskedArray(made, mask)
+    result = MaskedArray(made, mask)
     result._hides_nothing = not divides
     return result
-
-
-def _keeps_fill_value(name: str) -> bool:
-    return name in ("var", "std") and not policy.resets_fill_values  # as only these do
 
 
 def _reduced(name: str, function: Function, args: Any, options: dict[str, Any]) -> Any:
@@ -236,7 +222,7 @@ def _reduced(name: str, function: Function, args: Any, options: dict[str, Any]) 
         mask = count == 0 if plain != name else (count == 0) | (count == degrees)
     if plain in ("mean", "var", "std"):
         mask = with_invalid_quotients(mask, made)
-    return x.like(made, mask) if _keeps_fill_value(name) else MaskedArray(made, mask)
+    return MaskedArray(made, mask)
 
 
 def with_invalid_quotients(mask: Any, mean: Any) -> Any:
@@ -336,9 +322,7 @@ def apply(name: str, function: Function, args: Any, options: dict[str, Any]) -> 
 
 
 def with_wide_scalars(operands: tuple[Any, ...]) -> tuple[Any, ...]:
-    """numpy.ma gives Python numbers 64 bits, so short types do not overflow. Dask mode does too."""
-    if not policy.overflows_like_numpy:
-        return operands
+    """numpy.ma gives Python numbers 64 bits, so short types do not overflow."""
     return tuple(np.asarray(x)[()] if type(x) in (int, float) else x for x in operands)
 
 
@@ -346,7 +330,7 @@ def operate(name: str, *operands: Any) -> Any:
     """The operator of the operation `name`, where an operand is masked or has been corrected."""
     if not has_only_masks(operands):
         return internal.call(name, *operands)
-    if name not in OPERATORS or not policy.overflows_like_numpy:
+    if name not in OPERATORS:
         return _operated(name, operands)
     if any(type(x) is int and np.asarray(x).dtype.hasobject for x in operands):
         return _operated(name, tuple(x if type(x) is int else x.astype(object) for x in operands))

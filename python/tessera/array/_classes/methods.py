@@ -18,7 +18,7 @@ from tessera._graph.layout.parts import in_parts
 from tessera._graph.plan import computed_directly, elements, explained, persisted_directly
 from tessera._graph.scheduling import Scheduling, scheduling_of
 from tessera._serialize.tokens import given_name, with_name
-from tessera._util import policy, versions
+from tessera._util import versions
 from tessera.array._base.adapt import become, has_mask
 from tessera.array._base.dtypes import dtype_of, has_native_order
 from tessera.array._base.encoded import cast
@@ -185,7 +185,7 @@ def view(self: Array, dtype: DTypeLike | None = None, order: str = "C") -> Array
         convert.refuse_swapped(self)
     made = reinterpreted(self, native) if order == "C" else reinterpreted(self.T, native).T
     are_numbers = self._encoded is None and made._encoded is None
-    if policy.widens_dtypes and is_recorded(self) and are_numbers:
+    if is_recorded(self) and are_numbers:
         made = replayable(made, view, (self, native, order))
     return made if has_native_order(kind) else _viewed(made, kind)
 

@@ -1,7 +1,7 @@
 # SPDX-License-Identifier: Apache-2.0
 """Functions such as `sqrt`, which NumPy computes in float16 or float32 for short integers.
 
-Tessera's operations use float64. In Dask mode, the public entry therefore casts the operands first.
+Tessera's operations use float64. The public entry therefore casts the operands first.
 """
 
 from typing import Any
@@ -9,7 +9,6 @@ from typing import Any
 import numpy as np
 
 from tessera import _core
-from tessera._util import policy
 from tessera.array._base.catalog import CATALOG
 from tessera.array._ops.convert import WEAK
 
@@ -20,7 +19,7 @@ WITH_SHORT_FLOATS = frozenset(name for name, traits in CATALOG.items() if traits
 
 def has_short_integers(args: Any) -> bool:
     """Whether a call may need `with_short_floats`, and so cannot take a shortcut."""
-    for x in args if policy.overflows_like_numpy else ():
+    for x in args:  # noqa: SIM110, since a generator would slow down every call
         if isinstance(x, _core.Array) and x.dtype_name in SHORT_INTEGERS:
             return True
     return False

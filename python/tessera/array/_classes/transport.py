@@ -17,7 +17,7 @@ from tessera._graph.plan import elements
 from tessera._graph.scheduling import Scheduling
 from tessera._runtime import sessions
 from tessera._serialize import pickling
-from tessera._util import policy, scoped
+from tessera._util import scoped
 from tessera.array._base.encoded import encoded, stored
 from tessera.array._functions.origins import declared_dtypes, warn_of_other_dtypes
 from tessera.array._ops.convert import from_array
@@ -119,5 +119,5 @@ def reduced(x: Any, by_token: Any = None) -> tuple[Any, ...]:
 
     parts = [part(*source) for source in sources]
     handles = [lender for _, lender in sources if hasattr(lender, "kernel")]
-    declared = declared_dtypes(x, handles) if policy.widens_dtypes else []
+    declared = declared_dtypes(x, handles)
     return _rebuilt, (zlib.compress(words, 1), parts, x.dtype, x._is_fortran, declared)

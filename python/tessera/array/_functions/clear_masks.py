@@ -44,13 +44,9 @@ def _fill_bytes(fill_value: Any, dtype: np.dtype[Any]) -> bytes:
 class MaskCheck(DtypeCheck):
     """Also compares the class of the chunks with what the compute takes it for."""
 
-    def __init__(self, dtypes: DtypeCheck, known: Knowledge, adopts_dtypes: bool) -> None:
+    def __init__(self, dtypes: DtypeCheck, known: Knowledge) -> None:
         vars(self).update(vars(dtypes))
-        (self._chunks, self._fill_value), self._adopts_dtypes = known, adopts_dtypes
-
-    def check_dtype(self, found: Any) -> None:
-        if self._adopts_dtypes:
-            super().check_dtype(found)
+        self._chunks, self._fill_value = known
 
     def _misfit(self, chunk: Any) -> UndeclaredMaskError | None:
         """A chunk with masked elements is left to the task, which always refuses it."""

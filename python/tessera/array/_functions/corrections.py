@@ -17,7 +17,6 @@ import numpy as np
 from tessera._graph.collections import arrays_of
 from tessera._graph.labels import label_of, label_of_call
 from tessera._runtime.errors import UndeclaredError, UndeclaredMaskError
-from tessera._util import policy
 from tessera.array._base.dtypes import DtypeCheck, can_replace, dtype_of
 from tessera.array._functions.apply import Result
 from tessera.array._functions.clear_masks import Chunks, Knowledge, MaskCheck
@@ -176,10 +175,9 @@ class Corrections:
             for number, part in enumerate(first_parts(results))
         ]
         if not finds_masks:
-            return checks if policy.widens_dtypes else []
+            return checks
         return [
-            MaskCheck(one, self._class_of(function, number), policy.widens_dtypes)
-            for number, one in enumerate(checks)
+            MaskCheck(one, self._class_of(function, number)) for number, one in enumerate(checks)
         ]
 
     def is_measured(self, function: Function) -> bool:

@@ -26,9 +26,7 @@ from tessera._graph.snapshots import Captured
 from tessera._graph.task_graph import Call, Calls
 from tessera._runtime import errors, helper_threads, memory, sessions, undoing
 from tessera._serialize.identity import serial_of
-from tessera._util import policy
 from tessera._util.nested import leaves
-from tessera._util.warnings import warn
 from tessera.array._base.chunk_types import evaluated, is_foreign_type, is_masked
 from tessera.array._base.dtypes import fitted
 from tessera.array._base.mask_flags import undeclared_mask
@@ -198,19 +196,18 @@ def dense(value: Any, dtype: Any) -> Any:
     try:
         return fitted(chunk, dtype)
     except (TypeError, ValueError) as error:
-        is_tolerated = policy.widens_dtypes or not hasattr(value, "__array__")
-        if chunk.dtype.kind in "OSU" and is_tolerated:
+        if chunk.dtype.kind in "OSU":
             raise _undeclared_type(value) from error
         raise
 
 
 def checked(value: Any, shape: tuple[int, ...], dtype: Any) -> Any:
     """Return what a function made as a NumPy array of the declared shape and dtype."""
-    if value is None and policy.fills_none_with_zeros:  # it is called for its effects
-        warn("a function on chunks returned None, so its chunks are filled with zeros")
-        value = np.zeros(shape, dtype)
     if value is None:
-        raise TypeError("a function on chunks or a source of from_array returned None")
+        raise TypeError(
+            f"a function on chunks or a source of from_array returned None where {dtype} was "
+            "declared; return the chunk, or pass dtype=object if it is called only for its effects"
+        )
     if is_masked(value := converted(value)):
         raise undeclared_mask(value, dtype)
     chunk = dense(value, dtype)

@@ -11,7 +11,6 @@ import numpy as np
 
 from tessera._graph.snapshots import Captured
 from tessera._graph.task_graph import Call, Calls, ResultReference, run_all
-from tessera._util import policy
 from tessera._util.nested import mapped
 from tessera.array._base.chunk_types import (
     ChunkType,
@@ -209,7 +208,7 @@ def result_types(
         attempts = trial.for_dtypes(name == "blockwise" or not are_plain)
         return list(map(_type_of_result, tried(name, keyword, partial(_first_results, attempts))))
     made: Sequence[Any] = ()
-    is_wanted = not are_plain or (policy.probes_chunk_types and any(meta.ndim for meta in metas))
+    is_wanted = not are_plain or any(meta.ndim for meta in metas)
     if is_wanted and is_cheap and not trial.has_delayed:
         with contextlib.suppress(Exception), quietly():  # as in Dask, it may fail on samples
             attempts = [trial.on_empty] if are_plain else [trial.on_ones, trial.on_empty]

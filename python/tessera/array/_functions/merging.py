@@ -21,7 +21,6 @@ from tessera._graph.task_graph import Reference
 from tessera._runtime.sessions import current
 from tessera._serialize.contents import import_path
 from tessera._serialize.identity import Remembered, combined_key, serial_of, unique_key
-from tessera._util import policy
 from tessera._util.nested import SCALARS
 from tessera.array._functions.origins import Function, Operation
 
@@ -95,7 +94,7 @@ def merged(kernel: Any, inputs: Sequence[tuple[Any, Any]], kind: Any, *details: 
     that it depends on, in hashable form.
     """
     is_plain = isinstance(kind, np.dtype) and all(x._backing is None for x, _ in inputs)
-    if not policy.merges_equal_calls or not is_plain or len(kernel.args[0]) > 1:
+    if not is_plain or len(kernel.args[0]) > 1:
         return kernel
     ((function, args, keywords),) = kernel.args[0]
     call = _key((function, args, *keywords.items()), _of_argument)

@@ -34,7 +34,6 @@ from tessera._runtime.dry_run import dry_run
 from tessera._runtime.errors import UndeclaredValueError
 from tessera._serialize.identity import serial_of
 from tessera._serialize.tokens import given_name, key_of, with_name
-from tessera._util import policy
 from tessera.array._base.dtypes import WarningCheck
 from tessera.array._base.encoded import with_origin
 from tessera.array._functions.apply import Kernel, Result, bound_arguments
@@ -279,8 +278,7 @@ def replayable(made: Any, replay: Callable[..., Any], args: Any, *, moves: bool 
     if not all(map(is_expression, results)):
         return made
     if (depth := _depth_after(args)) > DEPTH_MAX:
-        if policy.widens_dtypes:
-            _give_up_corrections(arrays_in(args))
+        _give_up_corrections(arrays_in(args))
         return made
     step = Operation(replay, args, depth, moves)
     outputs = [with_origin(x, Output(step, number)) for number, x in enumerate(results)]

@@ -33,7 +33,6 @@ from tessera._runtime.dry_run import ComputeNeeded
 from tessera._runtime.errors import UndeclaredError
 from tessera._serialize import pickling
 from tessera._serialize.registry import registered
-from tessera._util import policy
 from tessera.array._base import mask_flags
 from tessera.array._base.adapt import has_mask
 from tessera.array._base.encoded import stored
@@ -237,7 +236,7 @@ class Resolver:
                 None if new is old or isinstance(old, Masked) else old.dtype
                 for new, old in zip(inputs, function.arrays, strict=True)
             ]
-            if policy.widens_dtypes and not self._corrections.has_mixed_chunks:
+            if not self._corrections.has_mixed_chunks:
                 first = [
                     None if old is None else new.dtype
                     for new, old in zip(inputs, first, strict=True)

@@ -21,12 +21,11 @@ import numpy as np
 from tessera import _core
 from tessera._graph.snapshots import Captured
 from tessera._graph.task_graph import Calls, Stored
-from tessera._runtime import read_logs
+from tessera._runtime import read_logs, settings
 from tessera._serialize import pickling, registry
 from tessera._serialize.identity import serial_of, unique_key
 from tessera._serialize.secrets import for_cluster
 from tessera._serialize.unpickler import Unpickler
-from tessera._util import policy
 from tessera._util.thresholds import threshold
 from tessera.array._base.encoded import stored
 
@@ -131,7 +130,8 @@ class Packer:
     """Pickles the functions of one compute. The extension calls it while it plans."""
 
     def __init__(self, session: _core.Session, ask_cluster: Callable[[], str]) -> None:
-        _core.retry_crashes(policy.retries_crashes)  # which the planner reads after packing
+        allowed = settings.of_clusters("distributed.scheduler.allowed-failures")
+        _core.retry_crashes(allowed is not None)  # which the planner reads after packing
         self._is_open = pickling.is_open(session, ask_cluster)
         self._modules = set(map(registry.known_as, pickling.rule_of(session).modules))
         self._digests: dict[int, tuple[Any, bytes | None]] = {}  # by id, with the object

@@ -17,7 +17,7 @@ import numpy as np
 
 from tessera import _core
 from tessera._graph.sources import unwrapped
-from tessera._util import hooks, policy
+from tessera._util import hooks
 from tessera._util.locations import file_locations, is_zarr_array
 from tessera.array._base.chunk_types import ChunkType, declares_foreign, is_foreign, is_scipy
 from tessera.array._base.chunks import normalize_chunks
@@ -191,6 +191,6 @@ def read_lazily(
     if is_file and math.prod(source.shape) * np.dtype(source.dtype).itemsize > HELD_BYTES_MAX:
         vars(kernel).update(is_read_again=True, files=_files_at_rest(source))
     build = partial(apply, is_sliceable=True)
-    if not policy.widens_dtypes or _is_exact(source, getitem):
+    if _is_exact(source, getitem):
         return build(kernel, [], [result])[0]
     return declared(build, kernel, [], [result], _Slices(source, sizes, lock, getitem))[0]

@@ -13,11 +13,11 @@ from functools import partial
 from typing import Any
 
 from tessera import _core
-from tessera._graph.collections import Masked, is_expression
+from tessera._graph.collections import is_expression
 from tessera._graph.evaluation import lasting
 from tessera._graph.evaluation import resolve as resolve
 from tessera._runtime.dry_run import ComputeNeeded
-from tessera._util import policy
+from tessera.array._base.mask_flags import without_its_mask
 from tessera.array._functions.apply import Kernel, Result
 from tessera.array._functions.layouts import Layout, Output, axes_of_chunks, is_pending, placeholder
 from tessera.array._functions.marshal import MaskedType, plain_type
@@ -57,15 +57,11 @@ def derived(
     return function(*bare(args))
 
 
-def _data_of(x: Any) -> Any:
-    return x.data if isinstance(x, Masked) else x
-
-
-def without_undeclared_mask(x: Any) -> Any:
-    """Return `x` for an operation that ignores masks in Dask. A function may yet return one."""
-    if not policy.drops_masks_in_where or not is_recorded(x):
+def without_undeclared_mask(name: str, x: Any) -> Any:
+    """Return `x` for the function `name`, which drops masks. A compute may yet find one."""
+    if not is_recorded(x):
         return x
-    return derived("positive", _core.alias, (x,), _data_of, moves=True)
+    return derived("positive", _core.alias, (x,), partial(without_its_mask, name), moves=True)
 
 
 def _applied_to(

@@ -28,7 +28,6 @@ from tessera._graph.tasks import task
 from tessera._runtime import settings
 from tessera._runtime.tickets import Promise
 from tessera._serialize.identity import unique_key
-from tessera._util import policy
 from tessera.array._base.chunk_types import is_foreign, is_masked_array, leading, meta_of
 from tessera.array._base.chunks import is_unknown
 from tessera.array._base.dtypes import can_replace, cast_exactly
@@ -88,7 +87,7 @@ class _Form(NamedTuple):
     meta: Any = None
 
 
-def _form_of(value: Any, ndim: int, dtype: Any, may_widen: bool) -> _Form:
+def _form_of(value: Any, ndim: int, dtype: Any) -> _Form:
     if is_foreign(value):
         return _Form(value.shape, None, meta_of(value, ndim, dtype))
     try:
@@ -99,7 +98,7 @@ def _form_of(value: Any, ndim: int, dtype: Any, may_widen: bool) -> _Form:
     if chunk.dtype.hasobject or (chunk.dtype.kind in "SU") != (dtype.kind in "SU"):
         return _Form(chunk.shape, object) if is_array and chunk.dtype.hasobject else _Form(None)
     is_typed = chunk.size > 0 and can_replace(getattr(value, "dtype", None), dtype)
-    is_kept = may_widen and (is_typed or cast_exactly(np.asarray(chunk), dtype) is None)
+    is_kept = is_typed or cast_exactly(np.asarray(chunk), dtype) is None
     meta = meta_of(chunk, ndim, chunk.dtype) if is_masked_array(chunk) else None
     return _Form(chunk.shape, chunk.dtype if is_kept else None, meta)
 
@@ -155,7 +154,7 @@ class Measurement:
     def __init__(self, grid: Grid, known: Mapping[Any, Any]) -> None:
         self._grid, name, shelf = grid, unique_key(), _Shelf()
         blocks = [holding(known[i]) if i in known else x for i, x in enumerate(grid.blocks())]
-        details = grid.ndim, grid.dtype, policy.widens_dtypes
+        details = grid.ndim, grid.dtype
         forms = [task((name, "form", i), _form_of, x, *details) for i, x in enumerate(blocks)]
         kept = [task((name, i), shelf, x) for i, x in enumerate(blocks)]
         self.tasks = [*kept, task(name, _as_list, *forms)]

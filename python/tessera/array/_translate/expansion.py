@@ -25,7 +25,6 @@ from tessera._graph.labels import label_of
 from tessera._graph.layout.parts import build_parts
 from tessera._runtime import sessions
 from tessera._serialize.pickling import is_open, recording
-from tessera._util import policy
 from tessera.array._base.encoded import stored
 from tessera.array._functions.rereading import Planning, rereading_of
 from tessera.array._functions.watched import watch_of, without_watch
@@ -216,7 +215,7 @@ class _Site:
 
         forms = tuple((x.dtype, x.chunks) for x in (*self.parts.inputs, *self.arrays(True)))
         halos = tuple(one and one.halos for one in self._halos)
-        where = sessions.current(), self._is_remote, policy.widens_dtypes, must_pay
+        where = sessions.current(), self._is_remote, must_pay
         try:
             return (
                 fingerprint(tuple(call) if isinstance(call, UserCall) else call.reads()),

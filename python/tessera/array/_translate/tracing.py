@@ -8,11 +8,10 @@ from typing import Any
 
 import numpy as np
 
-from tessera._util import policy
 from tessera.array._base.dtypes import is_wider
 from tessera.array._ops.apply.gufunc import _vectorized, _with_constants
 from tessera.array._translate import nodes
-from tessera.array._translate.arithmetic import BOOL, cast, checked, combined, mapped
+from tessera.array._translate.arithmetic import cast
 from tessera.array._translate.budget import LOWERING_NS
 from tessera.array._translate.callables import Bound
 from tessera.array._translate.calls import BLOCK, UserCall
@@ -66,23 +65,11 @@ def _filled(value: Any, blocks: Sequence[Any], environment: Environment) -> Any:
     return type(value)(_filled(item, blocks, environment) for item in value)
 
 
-def _rounded(node: Node, dtype: np.dtype[Any]) -> Node:
-    result = cast(node, dtype)
-    fits = combined(
-        "logical_or",
-        mapped("isfinite", [result], BOOL),
-        mapped("logical_not", [mapped("isfinite", [node], BOOL)]),
-    )
-    return checked(
-        result, fits, f"a function returned {node.dtype} that does not fit the declared {dtype}"
-    )
-
-
 def _declared(value: Value, shape: Shape, dtype: np.dtype[Any]) -> Node:
     """Convert a result as a task does, if that cannot fail. A dtype that a compute widens is kept."""
     require(value is not None, "returns None")
     node = node_of(value)
-    if policy.widens_dtypes and is_wider(node, dtype):
+    if is_wider(node, dtype):
         return _in_shape(node, shape)
     is_rounded = (
         node.dtype.kind in "iu"
@@ -90,10 +77,6 @@ def _declared(value: Value, shape: Shape, dtype: np.dtype[Any]) -> Node:
         and max(map(abs, node.bounds)) > EXACT_INTEGER_MAX
     )
     fits = np.can_cast(node.dtype, dtype) and not is_rounded
-    if not fits and not policy.widens_dtypes and node.dtype.kind in "biu" and dtype.kind in "biu":
-        fits = nodes.is_within(node.bounds, nodes.bounds_of(dtype))
-    elif not fits and not policy.widens_dtypes and node.dtype.kind == dtype.kind == "f":
-        return _in_shape(_rounded(node, dtype), shape)
     require(fits, f"returns {node.dtype} where {dtype} is declared")
     return _in_shape(cast(node, dtype), shape)
 

@@ -21,7 +21,6 @@ from tessera._compat.xarray.translation.methods import LABELLED
 from tessera._graph.expressions import Handle
 from tessera._runtime import sessions
 from tessera._runtime.dry_run import ComputeNeeded, dry_run
-from tessera._util import policy
 from tessera.array._base.dtypes import is_encoded, is_wider
 from tessera.array._translate.calls import BLOCK, UserCall
 from tessera.array._translate.declined import Declined, Widened, require
@@ -38,9 +37,9 @@ def _converted(x: Any, number: int, dtype: Any, environment: Environment) -> Any
     """Give a result the dtype of the template, as a task would."""
     if x.dtype == dtype:
         return x
-    if policy.widens_dtypes and is_wider(x, dtype):
+    if is_wider(x, dtype):
         raise Widened(number, x.dtype, dtype)
-    if policy.widens_dtypes and is_encoded(dtype):  # only a task can have this corrected
+    if is_encoded(dtype):  # only a task can have this corrected
         raise Declined(f"returns {x.dtype} where the template has {dtype}")
     call = UserCall(np.asarray, ((BLOCK, 0),), {}, (), None, {}, None)
     returned = [*environment.returned, (number, x.dtype)]

@@ -355,9 +355,8 @@ def blockwise(
 
     Notes
     -----
-    `func` owns the chunks that it gets, so it may change them. If it returns values that the
-    declared dtype cannot hold exactly, the compute raises TypeError; only floats may be rounded.
-    Under `python -m tessera`, the compute widens the dtype instead.
+    `func` owns the chunks that it gets, so it may change them. If it returns another dtype than was
+    declared, the compute adopts that dtype.
 
     `atop` is an older name for this function.
 

@@ -190,9 +190,8 @@ def map_blocks(
 
     Notes
     -----
-    `func` owns the chunks that it gets, so it may change them. If it returns values that the
-    declared dtype cannot hold exactly, the compute raises TypeError; only floats may be rounded.
-    Under `python -m tessera`, the compute widens the dtype instead.
+    `func` owns the chunks that it gets, so it may change them. If it returns another dtype than was
+    declared, the compute adopts that dtype.
 
     Unknown lengths are computed when they are first needed, so `shape` never contains NaN. On a
     cluster, the workers must accept pickled functions or have loaded the module of `func`.
@@ -326,7 +325,7 @@ def fromfunction(
         Called for each chunk with one NumPy array for each axis, which holds the indices along that
         axis. It is also called on arrays of ones to infer the dtype of the result.
     chunks : int, tuple, dict or str, default "auto"
-        Chunk sizes, in any form that `rechunk` accepts. "auto" gives chunks of about 16 MiB.
+        Chunk sizes, in any form that `rechunk` accepts. "auto" gives chunks of about 128 MiB.
     shape : tuple of int, optional
         Shape of the array. It is required unless `chunks` lists all lengths.
     dtype : dtype, optional

@@ -76,7 +76,7 @@ def eye(
     dtype : dtype, optional
         Dtype of the array. The default is float64.
     chunks : int, tuple, dict or str, default "auto"
-        Chunk sizes, in any form that `rechunk` accepts. "auto" gives chunks of about 16 MiB.
+        Chunk sizes, in any form that `rechunk` accepts. "auto" gives chunks of about 128 MiB.
     device : str, optional
         Must be "cpu" or None.
 
@@ -129,7 +129,7 @@ def identity(
     dtype : dtype, optional
         Dtype of the array. The default is float64.
     chunks : int, tuple, dict or str, default "auto"
-        Chunk sizes, in any form that `rechunk` accepts. "auto" gives chunks of about 16 MiB.
+        Chunk sizes, in any form that `rechunk` accepts. "auto" gives chunks of about 128 MiB.
     device : str, optional
         Must be "cpu" or None.
 
@@ -169,7 +169,7 @@ def tri(
     dtype : dtype, default float
         Dtype of the array.
     chunks : int, tuple, dict or str, default "auto"
-        Chunk sizes, in any form that `rechunk` accepts. "auto" gives chunks of about 16 MiB.
+        Chunk sizes, in any form that `rechunk` accepts. "auto" gives chunks of about 128 MiB.
     like : array_like, optional
         Accepted for compatibility with Dask, and ignored.
 

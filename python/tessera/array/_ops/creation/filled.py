@@ -11,7 +11,6 @@ import numpy as np
 from tessera import _core
 from tessera._graph.layout.order import ordered
 from tessera._runtime.sessions import current
-from tessera._util import policy
 from tessera._util.warnings import warn_unknown
 from tessera.array._base.calls import make
 from tessera.array._base.chunks import normalize, sizes_of
@@ -76,7 +75,7 @@ def _full(shape: Size, fill_value: Any, dtype: DTypeLike | None, chunks: Chunks)
     chunking = normalize(chunks, sizes, kind.itemsize)
     if isinstance(value, complex):
         return full(sizes, asarray(np.array(value, kind)), chunks=chunks)
-    if isinstance(value, float) and kind.kind in "iu" and policy.overflows_like_numpy:
+    if isinstance(value, float) and kind.kind in "iu":
         value = np.array(value).astype(kind).item()
     made: Array = _core.full(current(), sizes, chunking, dtype_name(kind), value)
     return made
@@ -102,7 +101,7 @@ def full(
     dtype : dtype, optional
         Dtype of the array. The default is that of `fill_value`.
     chunks : int, tuple, dict or str, default "auto"
-        Chunk sizes, in any form that `rechunk` accepts. "auto" gives chunks of about 16 MiB.
+        Chunk sizes, in any form that `rechunk` accepts. "auto" gives chunks of about 128 MiB.
     device : str, optional
         Must be "cpu" or None.
     **options
@@ -147,7 +146,7 @@ def zeros(
     dtype : dtype, optional
         Dtype of the array. The default is float64.
     chunks : int, tuple, dict or str, default "auto"
-        Chunk sizes, in any form that `rechunk` accepts. "auto" gives chunks of about 16 MiB.
+        Chunk sizes, in any form that `rechunk` accepts. "auto" gives chunks of about 128 MiB.
     device : str, optional
         Must be "cpu" or None.
     **options
@@ -193,7 +192,7 @@ def ones(
     dtype : dtype, optional
         Dtype of the array. The default is float64.
     chunks : int, tuple, dict or str, default "auto"
-        Chunk sizes, in any form that `rechunk` accepts. "auto" gives chunks of about 16 MiB.
+        Chunk sizes, in any form that `rechunk` accepts. "auto" gives chunks of about 128 MiB.
     device : str, optional
         Must be "cpu" or None.
     **options
@@ -240,7 +239,7 @@ def empty(
     dtype : dtype, optional
         Dtype of the array. The default is float64.
     chunks : int, tuple, dict or str, default "auto"
-        Chunk sizes, in any form that `rechunk` accepts. "auto" gives chunks of about 16 MiB.
+        Chunk sizes, in any form that `rechunk` accepts. "auto" gives chunks of about 128 MiB.
     device : str, optional
         Must be "cpu" or None.
     **options

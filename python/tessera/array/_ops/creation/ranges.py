@@ -96,7 +96,7 @@ def arange(
     step : number or timedelta64, default 1
         The difference between consecutive values. It must not be zero.
     chunks : int, tuple, dict or str, default "auto"
-        Chunk sizes, in any form that `rechunk` accepts. "auto" gives chunks of about 16 MiB.
+        Chunk sizes, in any form that `rechunk` accepts. "auto" gives chunks of about 128 MiB.
     dtype : dtype, optional
         Dtype of the result. By default it follows from the types of the other arguments.
     device : str, optional
@@ -194,7 +194,7 @@ def linspace(
     retstep : bool, default False
         Also return the step.
     chunks : int, tuple, dict or str, default "auto"
-        Chunk sizes, in any form that `rechunk` accepts. "auto" gives chunks of about 16 MiB.
+        Chunk sizes, in any form that `rechunk` accepts. "auto" gives chunks of about 128 MiB.
     dtype : dtype, optional
         Dtype of the result. The default is float64, or complex128 for complex ends.
     device : str, optional

@@ -149,9 +149,8 @@ def divmod() -> None:
 def power() -> None:
     """Raise `x1` to the power `x2`, as `x1 ** x2` does.
 
-    For integers, a negative element of an array of exponents makes the compute raise ValueError. A
-    negative scalar exponent gives the result rounded towards zero, with a warning; under
-    `python -m tessera` it raises ValueError. `pow` is another name for this function.
+    For integers, a negative exponent raises ValueError. If the exponents are an array, the compute
+    raises it. `pow` is another name for this function.
 
     Examples
     --------

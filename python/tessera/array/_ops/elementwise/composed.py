@@ -11,7 +11,6 @@ from typing import TYPE_CHECKING, Any
 import numpy as np
 
 from tessera import _core
-from tessera._util import policy
 from tessera.array._base.calls import make
 from tessera.array._ops.convert import asarray, chunked_alike, operand
 from tessera.array._ops.elementwise.large_integers import INT64, with_integers_fitted
@@ -146,12 +145,12 @@ def around(a: Any, decimals: int = 0, out: Any = None) -> Array:
     """
     x = asarray(a)
     made = make.around(x, decimals)
-    if policy.overflows_like_numpy and decimals != 0 and x.dtype.kind == "c":
+    if decimals != 0 and x.dtype.kind == "c":
         made = make.complex(around(x.real, decimals), around(x.imag, decimals))
-    elif policy.overflows_like_numpy and decimals != 0 and x.dtype.kind == "f":
+    elif decimals != 0 and x.dtype.kind == "f":
         unit, whole = math.prod([10.0] * min(abs(decimals), 309)), FUNCTIONS["round"]
         made = whole(x * unit) / unit if decimals > 0 else whole(x / unit) * unit
-    elif policy.overflows_like_numpy and decimals < 0 and x.dtype.kind in "iu" and x.itemsize < 8:
+    elif decimals < 0 and x.dtype.kind in "iu" and x.itemsize < 8:
         made = make.around(x.astype(np.int64), decimals).astype(x.dtype)
     return assigned_to_out("around", made, out)
 

@@ -11,8 +11,6 @@ import numpy as np
 
 from tessera import _core
 from tessera._graph.collections import has_grid
-from tessera._util import policy
-from tessera._util.warnings import warn
 from tessera.array._base.adapt import become
 from tessera.array._base.calls import make
 from tessera.array._base.dtypes import dtype_of
@@ -69,12 +67,11 @@ def _choose(mask: Any, x: Array, y: Any) -> Array:
 
 
 def required(x: Array, condition: Array, message: str) -> Array:
-    """Return `x`, whose compute warns if the condition is false, or raises ValueError in Dask mode.
+    """Return `x`, whose compute raises ValueError if the condition is false.
 
     A grid needs no such check, because NumPy itself works on its chunks.
     """
-    check = make.require if policy.refuses_invalid_values else make.warn_unless
-    return x if has_grid(x) else check(x, condition, message)
+    return x if has_grid(x) else make.require(x, condition, message)
 
 
 def assigned_to_out(name: str, made: Array, out: Any, mask: Any = True) -> Array:
@@ -198,9 +195,7 @@ def _with_checked_exponent(power: Array, exponent: Any) -> Array:
     if not np.isscalar(exponent):
         return required(power, exponent >= 0, message) if exponent.dtype.kind == "i" else power
     if isinstance(exponent, (int, np.integer)) and exponent < 0:
-        if policy.refuses_invalid_values:
-            raise ValueError(message)
-        warn("power: a negative power of integers is rounded towards zero; NumPy raises an error")
+        raise ValueError(message)
     return power
 
 
@@ -250,8 +245,8 @@ def where(condition: Any, x: Any = None, y: Any = None) -> Array | tuple[Array, 
 
     Notes
     -----
-    If an argument is a masked array, so is the result, with a warning. Under `python -m tessera`,
-    the masks are dropped as in NumPy and Dask. `ma.where` always keeps them.
+    NumPy and Dask drop the masks of the arguments, and so does Tessera under `python -m tessera`.
+    Otherwise, a masked argument raises an error. `ma.where` keeps the masks.
 
     Examples
     --------

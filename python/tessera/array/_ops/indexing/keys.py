@@ -11,8 +11,7 @@ import numpy as np
 from tessera import _core
 from tessera._util import policy
 from tessera._util.thresholds import threshold
-from tessera._util.warnings import warn
-from tessera.array._base.adapt import become, has_mask
+from tessera.array._base.adapt import become
 from tessera.array._base.calls import make
 from tessera.array._base.chunk_types import boxed
 from tessera.array._base.encoded import encoded, storage_of, stored
@@ -48,14 +47,6 @@ def _bounded(number: Any) -> int | None:
     return None if number is None else max(-INDEX_MAX, min(INDEX_MAX, operator.index(number)))
 
 
-def warn_of_masked_condition() -> None:
-    """Warn that an index does not select where it is masked."""
-    warn(
-        "x[…]: a masked condition selects nothing where it is masked, whereas NumPy and Dask use "
-        "its data there; index with condition.filled(False) or condition.data"
-    )
-
-
 def _entry(part: Any) -> Any:
     """One entry of a key as None, …, an int, a slice or an array."""
     if part is None or part is Ellipsis or (type(part) is int and abs(part) <= INDEX_MAX):
@@ -68,10 +59,7 @@ def _entry(part: Any) -> Any:
         return part
     if hasattr(part, "__index__") and not isinstance(part, (bool, np.bool_, np.ndarray)):
         return _bounded(part)
-    is_missing_false = has_mask(part) and part.dtype == bool and not policy.ignores_index_masks
-    if is_missing_false and (part.data & part.mask).any():
-        warn_of_masked_condition()
-    data = part.filled(False) if is_missing_false else _as_integers(np.asarray(part))
+    data = _as_integers(np.asarray(part))
     if data.ndim == 0 and data.dtype.kind in "iu":
         return _bounded(data)
     return data.copy() if data.dtype == bool else index_array(data if data.size else part)
@@ -118,7 +106,7 @@ def _advanced(x: Array, entries: list[Any], taken: list[int], order: int, lists:
     is_one_list = len(arrays) == 1 and arrays[0].ndim in (
         (0, 1) if arrays[0].dtype == bool else [1]
     )
-    if order == NUMPY and is_one_list and policy.keeps_list_axis:
+    if order == NUMPY and is_one_list and policy.indexes_like_dask:
         order = IN_PLACE
     parts: list[Any] = []
     for i, entry in enumerate(entries):
@@ -144,7 +132,7 @@ def _read(x: Array, key: Any, order: int) -> Array:
     if not any(map(_is_array, entries)):
         return make.slice(x, _basic(entries, taken))
     masks = [one for one in entries if isinstance(one, np.ndarray)]
-    needs_sizes = policy.shows_dask_chunks and order == NUMPY
+    needs_sizes = order == NUMPY
     lists = all(mask.ndim == 1 and (needs_sizes or mask.size <= MASK_LISTED_MAX) for mask in masks)
     made = make.getitem(x, *_advanced(x, entries, taken, order, lists))
     local: Array = selections.in_local_parts(x, key, made)

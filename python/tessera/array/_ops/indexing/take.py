@@ -46,7 +46,7 @@ def bounded(indices: Any, size: int, mode: str) -> Array:
 def _is_key(a: Any, indices: Any) -> bool:
     """Dask's `take` is plain indexing, unless lazy indices select from a NumPy array."""
     is_from_numpy = isinstance(a, np.ndarray) and isinstance(indices, _core.Array)
-    if is_from_numpy or not policy.takes_booleans_as_mask:
+    if is_from_numpy or not policy.indexes_like_dask:
         return False
     if isinstance(indices, slice):
         return True
@@ -261,10 +261,10 @@ def insert(arr: Any, obj: Any, values: Any, axis: int | None = None) -> Array:
 
     Notes
     -----
-    Dask requires `axis`, and indices in increasing order. Under `python -m tessera`, a scalar or a
-    lazy array that is inserted along an axis gives the common dtype of both, as in Dask.
+    Dask requires `axis`, and indices in increasing order. A scalar or a lazy array that is
+    inserted along an axis gives the common dtype of both, as in Dask.
     """
-    if policy.promotes_in_insert and axis is not None:
+    if axis is not None:
         arr = _promoted(asarray(arr), values)
     x, axis = along(arr, axis, "insert")
     indices = index_array(range(x.shape[axis])[obj] if isinstance(obj, slice) else obj)

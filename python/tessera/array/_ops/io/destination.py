@@ -22,11 +22,11 @@ from tessera._graph.compute import compute
 from tessera._graph.retries import count_for, retried
 from tessera._graph.sources import unwrapped
 from tessera._runtime.chunk_sizes import closed_form
-from tessera._util import policy, versions
+from tessera._util import versions
 from tessera._util.gate import Gate
 from tessera._util.locations import is_zarr_array
 from tessera._util.thresholds import threshold
-from tessera.array._base.adapt import MaskError
+from tessera.array._base.calls import make
 from tessera.array._base.chunk_types import ChunkType
 from tessera.array._base.mask_flags import DERIVED, with_invalid_as_nan
 from tessera.array._base.stored_chunks import refresh_chunks
@@ -60,13 +60,13 @@ def _parts(source: Any, target: Any) -> list[Array]:
 
 
 def _plain(masked: Any) -> Any:
-    if policy.drops_masks_in_where:  # NumPy's assignment takes the elements under the mask
+    """Return the elements for a target without a mask. The compute fails if one is missing."""
+    if masked._was_clear >= DERIVED:
+        return with_invalid_as_nan(masked)
+    if masked._hides_nothing:
         return masked.data
-    if not masked._was_clear:
-        raise MaskError("store: the target cannot hold a mask; store x.filled(value) instead")
-    if masked._was_clear < DERIVED:
-        return masked._unmasked()
-    return with_invalid_as_nan(masked)
+    message = "store: the target cannot hold masked elements; store x.filled(value) instead"
+    return make.require(masked.data, ~masked.mask, message)
 
 
 def _unit_at(unit: Unit, index: int) -> range:
@@ -245,7 +245,7 @@ class Destination:
         """Return the array, whose tasks write it too. Workers refuse that if there is an obstacle."""
         kernel = partial(_write_and_pass, self.for_tasks(), os.urandom(16), _process(), obstacle)
         made = self._like_source(kernel, self.parts)
-        if not policy.widens_dtypes or not is_recorded(self.x):
+        if not is_recorded(self.x):
             return made
         whole = [slice(0, size) for size in self.x.shape]
         return replayable(made, lambda x: self._for(x, whole).passed(obstacle), (self.x,))

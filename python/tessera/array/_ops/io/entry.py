@@ -326,7 +326,7 @@ class Entry:
         ----------
         chunks : int, tuple, dict or str, optional
             Chunk sizes of the result. By default they follow the stored chunks. "auto" combines
-            stored chunks to about 16 MiB.
+            stored chunks to about 128 MiB.
 
         Returns
         -------

@@ -66,8 +66,7 @@ def from_array(
         Tasks read such an object only when they need its elements. The chunks of a masked array,
         a sparse array or a quantity with units keep their type.
     chunks : int, tuple, dict or str, default "auto"
-        Chunk sizes, in any form that `rechunk` accepts. "auto" gives chunks of about 16 MiB,
-        or Dask's under `python -m tessera`.
+        Chunk sizes, in any form that `rechunk` accepts. "auto" gives chunks of about 128 MiB.
     name : str, optional
         Accepted for compatibility with Dask, and ignored.
     lock : bool or lock, default False
@@ -207,7 +206,7 @@ def from_hdf5(
         The path of the dataset or variable inside the file.
     chunks : int, tuple, dict or str, optional
         Chunk sizes of the result. By default they follow the stored chunks. "auto" combines stored
-        chunks to about 16 MiB.
+        chunks to about 128 MiB.
     decode_cf : bool, default False
         Apply the attributes `_FillValue`, `missing_value`, `scale_factor`, `add_offset` and
         `_Unsigned`, as xarray does.
@@ -261,7 +260,7 @@ def from_raw(
         The order of the elements in the file. A sequence lists the axes from the one that changes
         slowest to the one that changes fastest.
     chunks : int, tuple, dict or str, default "auto"
-        Chunk sizes, in any form that `rechunk` accepts. "auto" gives chunks of about 16 MiB.
+        Chunk sizes, in any form that `rechunk` accepts. "auto" gives chunks of about 128 MiB.
 
     Returns
     -------
@@ -318,7 +317,7 @@ def from_npy(path: str | os.PathLike[str], chunks: Chunks = "auto") -> Array:
     path : str or path-like
         The file. The call reads only its header, and tasks read the parts that they need.
     chunks : int, tuple, dict or str, default "auto"
-        Chunk sizes, in any form that `rechunk` accepts. "auto" gives chunks of about 16 MiB.
+        Chunk sizes, in any form that `rechunk` accepts. "auto" gives chunks of about 128 MiB.
 
     Returns
     -------

@@ -365,8 +365,7 @@ def from_delayed(
 
     Notes
     -----
-    If the values do not fit the declared dtype, the compute raises TypeError. Under
-    `python -m tessera`, it widens the dtype instead.
+    If the value has another dtype than was declared, the compute adopts that dtype.
 
     Examples
     --------

@@ -155,7 +155,7 @@ def from_zarr(
         one of them, all are passed to fsspec.
     chunks : int, tuple, dict or str, optional
         Chunk sizes of the result. By default they follow the stored chunks. "auto" combines stored
-        chunks to about 16 MiB.
+        chunks to about 128 MiB.
     name : str, optional
         Accepted for compatibility with Dask, and ignored.
     inline_array : bool, default False

@@ -88,7 +88,7 @@ def rechunk(
         Accepted for compatibility with Dask, and ignored.
     block_size_limit : int or str, optional
         Target size of automatic chunks, in bytes or as a string such as "64MiB". The default is the
-        setting `array.chunk-size`, or else 16 MiB.
+        setting `array.chunk-size`, or else 128 MiB.
     balance : bool, default False
         Adjust the lengths so that the last chunk of an axis is not much shorter than the others.
     method : str, optional
@@ -103,8 +103,6 @@ def rechunk(
     -----
     Rechunking moves data between tasks. It is most expensive when each new chunk overlaps many old
     ones, as in a change from rows to columns.
-
-    Under `python -m tessera`, automatic chunks are those of Dask, which have 128 MiB by default.
 
     Examples
     --------

@@ -405,8 +405,8 @@ def nanargmin(
 
     Notes
     -----
-    If all elements are NaN, the index is -1 and the compute warns. Under `python -m tessera` it
-    raises ValueError. Dask does not accept a tuple of axes or `where`.
+    If all elements are NaN, the compute raises ValueError. Dask does not accept a tuple of axes or
+    `where`.
     """
 
 
@@ -448,6 +448,6 @@ def nanargmax(
 
     Notes
     -----
-    If all elements are NaN, the index is -1 and the compute warns. Under `python -m tessera` it
-    raises ValueError. Dask does not accept a tuple of axes or `where`.
+    If all elements are NaN, the compute raises ValueError. Dask does not accept a tuple of axes or
+    `where`.
     """

@@ -62,7 +62,7 @@ def sliding_window_view(
     array([[0, 1, 2],
            [1, 2, 3]])
     """
-    made: Array = without_undeclared_mask(asarray(x))[...]
+    made: Array = without_undeclared_mask("sliding_window_view", asarray(x))[...]
     windows = shape_of(window_shape)
     named = range(made.ndim) if axis is None else shape_of(axis)
     axes = [axis_of(one, made.ndim, "sliding_window_view") for one in named]
