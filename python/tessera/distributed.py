@@ -169,7 +169,7 @@ class Client(Work, Deployment):
     1000.0
     """
 
-    _is_dask = False  # where Dask's meaning differs from that of earlier releases
+    _is_dask = False  # whether calls are pure by default, and options hide a function's keywords
 
     def __init__(
         self,
@@ -248,7 +248,7 @@ class Client(Work, Deployment):
         if self._is_launched:
             _pickling.rule_of(self.session).is_open = self._allow_pickle
         dispatcher = Dispatcher(self, self._where, self._allow_pickle, ClientQueue)
-        dispatcher.is_asynchronous, dispatcher.is_dask = self._is_asynchronous, self._is_dask
+        dispatcher.is_asynchronous = self._is_asynchronous
         dispatcher.wants_threads = self._wants_threads and not self._allow_pickle
         self._dispatcher = dispatcher
         if self._is_default:

@@ -11,7 +11,6 @@ from tessera import distributed
 from tessera._distributed.client import futures as _futures
 from tessera._distributed.client import waiting
 from tessera._distributed.client.administration import identity_of
-from tessera._distributed.client.persisting import unfinished_in
 from tessera._distributed.client.remote_output import Listener, print, warn
 from tessera._runtime import sessions
 from tessera._util.positions import with_positions
@@ -23,7 +22,6 @@ __all__ = [
     "Future",
     "as_completed",
     "print",
-    "wait",
     "warn",
 ]
 
@@ -122,17 +120,3 @@ class as_completed(waiting.as_completed):
         timeout: Any = None,
     ) -> None:
         super().__init__(futures, timeout, with_results=with_results, raise_errors=raise_errors)
-
-
-def _wait(futures: list[Any], timeout: Any, return_when: str) -> waiting.DoneAndNotDone:
-    found = waiting.wait_for(futures, timeout, return_when)
-    if found.not_done and (return_when == "ALL_COMPLETED" or not found.done):
-        raise TimeoutError(f"wait: {len(found.not_done)} futures did not finish in time")
-    if cancelled := [one.key for one in found.done if one.cancelled()]:
-        raise distributed.CancelledError(cancelled)
-    return found
-
-
-def wait(fs: Any, timeout: Any = None, return_when: str = "ALL_COMPLETED") -> Any:
-    """Wait for futures. Raises TimeoutError after `timeout`, and CancelledError for cancelled ones."""
-    return waiting.soon_or_now(unfinished_in(fs), _wait, timeout, return_when)

@@ -79,7 +79,7 @@ class Dispatcher(Registry):
         super().__init__(client.session, os.urandom(8).hex())
         self.client, self.address, self.cluster = weakref.ref(client), address, client._cluster
         self.allow_pickle, self.queue = allow_pickle, queue  # the class of its computes' queues
-        self.is_asynchronous = self.is_dask = self.wants_threads = False
+        self.is_asynchronous = self.wants_threads = False
         self.has_forgotten_calls = False  # which were given to fire_and_forget()
         self.watcher = Watcher()
         self.watch = self.watcher.add

@@ -44,7 +44,7 @@ def _picked(futures: list[Any], indices: Any) -> Any:
 
 def _results(dispatcher: Dispatcher, values: list[Any], options: dict[str, Any]) -> Any:
     """As in Dask, the results of delayed calls stay on the workers, where other calls read them."""
-    if not dispatcher.is_dask or not all(isinstance(one, Delayed) for one in values):
+    if not all(isinstance(one, Delayed) for one in values):
         return compute(*values, **options)
     how = scheduling_of({k: v for k, v in options.items() if k != "traverse"}, may_have_calls=True)
     results = evaluate(values, (), how, keeps_results=True)[0]
@@ -118,7 +118,7 @@ def futures_for(
     def listed(part: Any) -> Any:
         if isinstance(part, (list, tuple, Iterator)):
             return [listed(one) for one in part]
-        if dispatcher.is_dask and not _gets_future_in_dask(part):
+        if not _gets_future_in_dask(part):
             return (part,)
         values.append(mapped(_snapshot, part))
         return len(values) - 1

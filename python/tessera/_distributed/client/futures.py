@@ -273,11 +273,11 @@ class Future(_Common, tickets.Ticket):
         Notes
         -----
         Unlike in Dask, a call that is running on a worker is stopped: KeyboardInterrupt is raised
-        in it. A call on a thread of this process runs to its end. Cancelling a finished future has
-        no effect.
+        in it. A call on a thread of this process runs to its end. Cancelling a finished future
+        releases it.
         """
         self._task.cancel()
-        if self._task.wait(None) != "cancelled" and getattr(self._dispatcher, "is_dask", False):
+        if self._task.wait(None) != "cancelled":
             self.release()
         return self._answer(self.cancelled())
 

@@ -209,8 +209,8 @@ class Work(Publishing):
         Parameters
         ----------
         data : object
-            The value. The items of a list, tuple, set or dict get one future each. In Dask mode,
-            so do those of a named tuple, and a subclass of dict is one value.
+            The value. The items of a list, tuple, named tuple, set or dict get one future each.
+            A subclass of dict is one value.
         workers : str, int or list, optional
             The addresses or names of the workers that get the values in turn. They must allow
             pickle. Unlike other scattered values, such a value is lost if its worker dies.
@@ -246,12 +246,11 @@ class Work(Publishing):
             return future
 
         data = list(data) if isinstance(data, (range, Iterator)) else data
-        is_dask = self._dispatcher.is_dask
-        if type(data) is dict or (isinstance(data, dict) and not is_dask):
+        if type(data) is dict:
             futures: Any = {key: future_of(value, key) for key, value in data.items()}
         elif type(data) in (list, tuple, set, frozenset):
             futures = type(data)(map(future_of, data))
-        elif is_dask and isinstance(data, tuple) and hasattr(data, "_make"):
+        elif isinstance(data, tuple) and hasattr(data, "_make"):
             futures = data._make(map(future_of, data))
         else:
             futures = future_of(data)

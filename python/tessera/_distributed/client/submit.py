@@ -47,15 +47,18 @@ def take_dask_keywords(
 ) -> dict[str, Any]:
     """Removes Dask's keywords from `kwargs`, and returns those that say where a call may run.
 
-    A function that accepts one, or is known only by its name, still gets it, as in earlier releases.
+    The direct import refuses one that may be meant for the function.
     """
     is_loose, placement = kwargs.get("allow_other_workers"), {}
     for name in [name for name in kwargs if name in (*HINTS, *PLACEMENT)]:
         if name == "batch_size" and method == "submit":  # only map() has it
             continue
         if not is_dask and (isinstance(function, str) or _accepts(function, name)):
-            warn(f"{method}: {name!r} is passed to the function; Dask would take it as an option")
-        elif name in PLACEMENT:
+            raise TypeError(
+                f"{method}: {name!r} may be an option of the call or an argument of the function; "
+                "pass an argument by position or with functools.partial, and an option with annotate"
+            )
+        if name in PLACEMENT:
             placement[name] = kwargs.pop(name)
         else:
             del kwargs[name]

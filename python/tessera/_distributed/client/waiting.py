@@ -264,6 +264,15 @@ def wait_for(futures: list[Any], timeout: Any, return_when: str) -> DoneAndNotDo
     return DoneAndNotDone(done, set(futures) - done)
 
 
+def _wait_or_raise(futures: list[Any], timeout: Any, return_when: str) -> DoneAndNotDone:
+    found = wait_for(futures, timeout, return_when)
+    if found.not_done and (return_when == "ALL_COMPLETED" or not found.done):
+        raise TimeoutError(f"wait: {len(found.not_done)} futures did not finish in time")
+    if cancelled := [one.key for one in found.done if one.cancelled()]:
+        raise concurrent.futures.CancelledError(cancelled)
+    return found
+
+
 def soon_or_now(futures: list[Any], function: Any, *args: Any) -> Any:
     """Call a function that waits. With an asynchronous client, return a coroutine."""
     if not any(one.awaits() for one in list(dispatch.by_session.values())):
@@ -290,12 +299,14 @@ def wait(fs: Any, timeout: Any = None, return_when: str = "ALL_COMPLETED") -> An
     tuple
         A named tuple of two sets of futures, `done` and `not_done`.
 
-    Notes
-    -----
-    This function returns after the timeout, whereas Dask raises TimeoutError. It does not raise for
-    cancelled futures either. As in Dask, a failed future counts as done.
+    Raises
+    ------
+    TimeoutError
+        If the time is over.
+    CancelledError
+        If one of the futures was cancelled. A failed future counts as done.
     """
-    return soon_or_now(unfinished_in(fs), wait_for, timeout, return_when)
+    return soon_or_now(unfinished_in(fs), _wait_or_raise, timeout, return_when)
 
 
 def progress(*arrays: Any, notebook: Any = None, multi: bool = True, **options: Any) -> None:
