@@ -62,7 +62,7 @@ def record(path: str, program: Callable[[], None], outputs: list[str]) -> int:
         writer.add(result)
         count += 1
 
-    outcome = _observed(program, Observer(add, outputs, Draws(seed), Causes(), []))
+    outcome = _observed(program, Observer(add, outputs, Draws(seed), Causes(), None))
     writer.close(outcome)
     from tessera._verify.report import counted
 
@@ -77,7 +77,7 @@ def verify(
     """Run a program, compare its results with the recording in `path`, and return the exit status."""
     dask = recording.load(path)
     results: list[Result] = []
-    observer = Observer(results.append, outputs, Draws(dask.seed), None, dask.results)
+    observer = Observer(results.append, outputs, Draws(dask.seed), None, dask)
     outcome = _observed(program, observer)
     from tessera._verify import comparison, differences, report
 

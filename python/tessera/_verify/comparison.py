@@ -11,7 +11,15 @@ from typing import Any, NamedTuple
 from tessera._verify import differences, known, leftovers
 from tessera._verify.differences import Tolerance, Tolerated
 from tessera._verify.files import UNKNOWN_FORMAT
-from tessera._verify.recording import TRAITS, Recording, Result, Summary, reduce_to_version_1
+from tessera._verify.recording import (
+    ATTRIBUTE,
+    TRAITS,
+    Recording,
+    Result,
+    Summary,
+    is_of_attributes,
+    reduce_to,
+)
 from tessera._verify.summaries import NoSummaryError
 
 CANDIDATES = 64  # how many unordered results are tried as the partner of one
@@ -20,7 +28,6 @@ UNSEEDED = "the runs have drawn other random numbers, in tasks or without a seed
 REREAD = "it may depend on the random numbers of an earlier result"
 OLD_FORMAT = "an earlier release has divided this file otherwise; record it again"
 AFTER_FLOAT32 = "an earlier float32 array may explain so small a difference"
-CANCELLED = "beside the larger elements, that may be rounding; --atol can allow it"
 AMPLIFIED = "a factorization can amplify rounding errors to this size"
 AMPLIFICATION_MAX = 100
 
@@ -62,22 +69,22 @@ def _compare_values(theirs: Summary, ours: Summary, dask: Result, tolerance: Tol
     if dask.is_random:
         return _Remark(Verdict.NOT_COMPARED, RANDOM)
     try:
-        text, tolerated = differences.of_values(theirs, ours, tolerance, dask.has_float32_input)
+        found = differences.of_values(theirs, ours, tolerance, dask.has_float32_input)
     except NoSummaryError as reason:
         return _Remark(Verdict.NOT_COMPARED, str(reason))
-    if not text:
-        if small := differences.of_small_elements(theirs, ours, tolerance, dask.has_float32_input):
-            return _Remark(Verdict.NOT_COMPARED, f"{small}; {CANCELLED}")
-        return _Remark(Verdict.EQUAL, tolerated=tolerated)
+    if not (text := found.text):
+        return _Remark(Verdict.EQUAL, tolerated=found.tolerated)
     if UNKNOWN_FORMAT in theirs.labels:
         return _Remark(Verdict.NOT_COMPARED, "the bytes differ, and the format is unknown")
     if doubt := _chance_reason(dask):
         return _Remark(Verdict.NOT_COMPARED, f"{doubt}; {text}")
-    if dask.follows_float32 and not differences.of_values(theirs, ours, tolerance, True).text:
+    if found.doubt:
+        return _Remark(Verdict.NOT_COMPARED, f"{text}; {found.doubt}")
+    if dask.follows_float32 and not differences.of_values(theirs, ours, tolerance, True).is_certain:
         return _Remark(Verdict.NOT_COMPARED, f"{AFTER_FLOAT32}; {text}")
     if dask.has_factorized_input:
         wider = tolerance._replace(factor=AMPLIFICATION_MAX)
-        if not differences.of_values(theirs, ours, wider, dask.has_float32_input).text:
+        if not differences.of_values(theirs, ours, wider, dask.has_float32_input).is_certain:
             return _Remark(Verdict.NOT_COMPARED, f"{AMPLIFIED}; {text}")
     return _Remark(Verdict.DIFFERENT, text)
 
@@ -104,14 +111,17 @@ def _compare_contents(name: str, dask: Result, tessera: Result, tolerance: Toler
         text = f"only {'Dask' if name in dask.parts else 'Tessera'} has this"
         return _Remark(Verdict.NOT_COMPARED if is_by_chance else Verdict.DIFFERENT, text)
     theirs, ours = dask.parts[name], tessera.parts[name]
+    if is_of_attributes(name) and theirs == ours:
+        return _Remark(Verdict.EQUAL)
     text = differences.of_types(theirs, ours)
     if not text:
         remark = _compare_values(theirs, ours, dask, tolerance)
         shift = remark.verdict is Verdict.EQUAL and differences.of_index(name, theirs, ours)
         return _Remark(Verdict.DIFFERENT, shift) if shift else remark
-    if is_by_chance and theirs.dtype[:2] == "<U":  # the dtype of a string depends on its length
+    # The dtype of a string depends on its length, and an attribute may describe the values.
+    if is_by_chance and (theirs.dtype[:2] == "<U" or text.startswith(ATTRIBUTE)):
         return _Remark(Verdict.NOT_COMPARED, text)
-    if differences.have_same_elements(theirs, ours) and not dask.is_random:
+    if differences.have_same_elements(theirs, ours) and all(theirs.shape) and not dask.is_random:
         text += f"; {_compare_values(theirs, ours, dask, tolerance).text or 'the values are equal'}"
     return _Remark(Verdict.DIFFERENT, text)
 
@@ -122,7 +132,7 @@ def _compare_part(name: str, dask: Result, tessera: Result, tolerance: Tolerance
         return _Remark(Verdict.NOT_COMPARED, doubt)
     with_traits = _with_traits_of_part(name, dask, tessera)
     remark = _compare_contents(name, with_traits, tessera, tolerance)
-    if remark.verdict is Verdict.EQUAL and ours:
+    if remark.verdict is Verdict.EQUAL and ours and not is_of_attributes(name):
         doubt = leftovers.of_equal(ours, dask, tessera)
         return _Remark(Verdict.NOT_COMPARED, doubt) if doubt else remark
     if remark.verdict is not Verdict.DIFFERENT:
@@ -234,8 +244,7 @@ def _with_removals(findings: list[Finding], dask: Recording, tessera: Recording)
 
 def compare(dask: Recording, tessera: Recording, tolerance: Tolerance) -> list[Finding]:
     """Return a finding for each result of either run, in the order of the calls."""
-    if dask.version == 1:
-        tessera = dataclasses.replace(tessera, results=reduce_to_version_1(tessera.results))
+    tessera = dataclasses.replace(tessera, results=reduce_to(dask.version, tessera.results))
     shared_files = {x.file for x in dask.results} & {x.file for x in tessera.results}
     all_theirs, all_ours = _by_site(dask, shared_files), _by_site(tessera, shared_files)
     findings: list[Finding] = []

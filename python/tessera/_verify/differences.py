@@ -9,7 +9,9 @@ from typing import Any, NamedTuple
 import numpy as np
 from numpy.typing import NDArray
 
-from tessera._verify.recording import Summary
+from tessera._verify import magnitudes
+from tessera._verify.recording import ATTRIBUTE, Summary
+from tessera._verify.rounding import Errors, Precision
 from tessera._verify.summaries import (
     NoSummaryError,
     cell_counts,
@@ -18,14 +20,13 @@ from tessera._verify.summaries import (
     typical_magnitude,
 )
 
-FLOAT64_RTOL = 1e-9
-FLOAT32_RTOL = 1e-4
-FLOAT16_RTOL = 1e-2
+RTOL_BY_BITS = {16: 1e-2, 32: 1e-4, 64: 1e-9}
 PACKED_ATOL = 2.0  # rounding can move a packed value to the next integer
-OWN_RTOL = 0.1  # beyond this, an element is not an approximation of the other one
-NOISE_SHARE = 1 / 16  # of the tolerance of a median element; rounding stays below that
 INDEX_STEP_SHARE = 0.25  # by which rounding may move the labels of a dimension
 OTHER_ORDER = "the same values are in another order"
+CANCELLED = "beside the larger elements, that may be rounding; --atol can allow it"
+NEAR_ZERO = "so near zero, that may be rounding; --atol can allow it"
+LAST_DIGIT = "rounding may have changed the last digit of the text; --atol can allow it"
 
 
 class Tolerance(NamedTuple):
@@ -48,6 +49,11 @@ class Difference(NamedTuple):
 
     text: str = ""
     tolerated: Tolerated = Tolerated()
+    doubt: str = ""  # why the difference need not be an error
+
+    @property
+    def is_certain(self) -> bool:
+        return bool(self.text) and not self.doubt
 
 
 def _both(dask: object, tessera: object) -> str:
@@ -62,6 +68,11 @@ def _is_inexact(summary: Summary) -> bool:
     return summary.dtype.lstrip("<>").startswith(("f", "c"))
 
 
+def _bits(summary: Summary, is_from_float32: bool) -> int:
+    """Return the width of the floating-point numbers whose rounding errors an array has."""
+    return min(np.finfo(summary.dtype).bits, 32 if is_from_float32 else 64)
+
+
 def _bounds(summary: Summary, tolerance: Tolerance, is_from_float32: bool) -> tuple[float, float]:
     """Return the relative and the absolute tolerance for an array."""
     if _is_integer(summary):
@@ -70,11 +81,8 @@ def _bounds(summary: Summary, tolerance: Tolerance, is_from_float32: bool) -> tu
         return 0.0, 0.0
     if tolerance.rtol is not None:
         return tolerance.rtol, tolerance.atol
-    bits = np.finfo(summary.dtype).bits
-    if bits == 16:
-        return FLOAT16_RTOL, tolerance.atol
-    rtol = FLOAT32_RTOL if bits == 32 or is_from_float32 else FLOAT64_RTOL
-    return rtol * tolerance.factor, tolerance.atol
+    bits = _bits(summary, is_from_float32)
+    return RTOL_BY_BITS[bits] * (tolerance.factor if bits > 16 else 1), tolerance.atol
 
 
 def _elements(summary: Summary) -> NDArray[Any]:
@@ -100,28 +108,6 @@ def _small_errors(
     relative = (errors / sizes).max(where=is_relative, initial=0)
     absolute = errors.max(where=~is_relative, initial=0)
     return ~(errors <= atol + rtol * sizes), Tolerated(float(relative), float(absolute))
-
-
-def of_small_elements(
-    dask: Summary, tessera: Summary, tolerance: Tolerance, is_from_float32: bool
-) -> str:
-    """Describe an error that is small only beside much larger elements, if there is one.
-
-    Cancellation explains such an error, but so does a wrong result. Only whole arrays show it.
-    """
-    if dask.values is None or not _is_inexact(dask):
-        return ""
-    relative, absolute = _bounds(dask, tolerance, is_from_float32)
-    theirs, ours = _elements(dask), _elements(tessera)
-    sizes = np.sort(abs(theirs[np.isfinite(theirs) & (theirs != 0)]))
-    noise = relative * NOISE_SHARE * (sizes[(sizes.size - 1) // 2] if sizes.size else 0)
-    with np.errstate(invalid="ignore"):
-        differs = abs(theirs - ours) > np.maximum(absolute + noise, OWN_RTOL * abs(theirs))
-    if not differs.any():
-        return ""
-    first = int(differs.argmax())
-    index = [int(i) for i in np.unravel_index(first, dask.shape)]
-    return f"the element at {index} is {_both(theirs[first], ours[first])}"
 
 
 def _chunks_of(summary: Summary, box: list[tuple[int, int]]) -> str:
@@ -227,11 +213,67 @@ def _of_large(dask: Summary, tessera: Summary, rtol: float, atol: float) -> Diff
     return Difference(f"the values differ {place}{_ranges(dask, tessera)}")
 
 
+def _errors(dask: Summary, tessera: Summary, precision: Precision) -> Errors | None:
+    """Compare each element with its own size, unless NaN or infinite values differ."""
+    if dask.values is not None:
+        theirs, ours = _elements(dask), _elements(tessera)
+        is_finite = np.isfinite(theirs) & np.isfinite(ours)
+        if not np.array_equal(theirs[~is_finite], ours[~is_finite], equal_nan=True):
+            return None
+        changed = magnitudes.quadrants(theirs[is_finite]) != magnitudes.quadrants(ours[is_finite])
+        return Errors(magnitudes.of_elements(theirs, ours), bool(changed.any()), precision)
+    if dask.bands is None or tessera.bands is None or dask.digests != tessera.digests:
+        return None
+    groups = magnitudes.of_bands(dask.bands, tessera.bands)
+    return Errors(groups, dask.signs != tessera.signs, precision)
+
+
+def _of_small_elements(dask: Summary, tessera: Summary, errors: Errors) -> str:
+    """Describe errors that are small beside the typical element."""
+    if dask.values is None:
+        low, high = (f"{x:.0e}" for x in (errors.off.sizes.min(), errors.off.sizes.max()))
+        sizes = low if low == high else f"{low} to {high}"
+        return f"the elements of about {sizes} differ by up to about {errors.worst:.0e}"
+    theirs, ours = _elements(dask), _elements(tessera)
+    worst = errors.off.errors[np.argmax(errors.off.errors / errors.off.sizes)]
+    first = int(np.argmax(abs(theirs - ours) == worst))
+    index = [int(i) for i in np.unravel_index(first, dask.shape)]
+    return f"the element at {index} is {_both(theirs[first], ours[first])}"
+
+
+def _by_magnitude(
+    dask: Summary, tessera: Summary, found: Difference, precision: Precision
+) -> Difference:
+    """Revise what the comparison with the typical magnitude has found.
+
+    That misses errors of much smaller elements, and finds some if most elements are only noise.
+    """
+    errors = _errors(dask, tessera, precision)
+    if errors is None:
+        return found
+    if found.text and dask.sums and np.dtype(dask.dtype).kind == "c":
+        # The sums of regions judge a part of a complex number without regard to the other part.
+        typical = 2.0 ** min(map(int, dask.sums))
+        if errors.worst <= precision.rtol * typical:
+            found = Difference(tolerated=Tolerated(relative=errors.tolerated))
+    if not errors.worst:
+        return found
+    if not found.text:
+        text = "" if errors.are_noise() else _of_small_elements(dask, tessera, errors)
+        return Difference(text, doubt=CANCELLED) if text else found
+    if errors.may_be_noise():
+        is_noise = errors.are_noise() and not found.text.startswith(OTHER_ORDER)
+        allowed = Difference(tolerated=Tolerated(absolute=errors.worst))
+        return allowed if is_noise else found._replace(doubt=CANCELLED)
+    return found._replace(doubt=NEAR_ZERO) if errors.may_be_all_noise() else found
+
+
 def of_types(dask: Summary, tessera: Summary) -> str:
     """Describe a difference that does not depend on the values, if there is one."""
     if dask.dtype != tessera.dtype:
         return f"the dtype is {_both(dask.dtype, tessera.dtype)}"
-    for name in sorted(dask.labels.keys() | tessera.labels.keys()):
+    names = dask.labels.keys() | tessera.labels.keys()
+    for name in sorted(names, key=lambda x: (x.startswith(ATTRIBUTE), x)):
         theirs, ours = (one.labels.get(name, "missing") for one in (dask, tessera))
         if theirs != ours:
             return f"{name} is {_both(theirs, ours)}"
@@ -273,5 +315,16 @@ def of_values(
     if dask == tessera:
         return Difference()
     compare = _of_large if dask.values is None else _of_small
+    rtol, atol = _bounds(dask, tolerance, is_from_float32)
     with np.errstate(all="ignore"):
-        return compare(dask, tessera, *_bounds(dask, tolerance, is_from_float32))
+        found = compare(dask, tessera, rtol, atol)
+        if _is_inexact(dask):
+            bits = _bits(dask, is_from_float32)
+            least = atol + float(np.finfo(dask.dtype).smallest_normal)  # below it, digits are lost
+            epsilon = float(np.finfo(f"float{bits}").eps)
+            precision = Precision(rtol, least, epsilon, RTOL_BY_BITS[bits])
+            found = _by_magnitude(dask, tessera, found, precision)
+        digit = max(dask.last_digit, tessera.last_digit)
+        if found.is_certain and digit and not compare(dask, tessera, rtol, atol + digit).text:
+            return found._replace(doubt=LAST_DIGIT)
+    return found

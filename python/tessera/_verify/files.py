@@ -12,14 +12,15 @@ from typing import Any
 import numpy as np
 
 from tessera._util import versions
-from tessera._verify import zarr_chunks
+from tessera._verify import text, zarr_chunks
+from tessera._verify.attributes import group_parts, labels_of, number_parts
 from tessera._verify.earlier import Earlier, is_zarr, matches
-from tessera._verify.recording import History
-from tessera._verify.summaries import Box, NoSummaryError, Source
-from tessera._verify.values import Part, array_parts, labels_of, parts_of, variable_parts
+from tessera._verify.recording import VERSION, History
+from tessera._verify.summaries import Box, NoSummaryError, Part, Source
+from tessera._verify.values import array_parts, parts_of, variable_parts
 
-TABLE_BYTES_MAX = 2**29  # a table is read whole
 UNKNOWN_FORMAT = "unknown format"  # the label of a file of which only the bytes can be compared
+BAND_PROPERTIES = ("scales", "offsets", "units", "descriptions")  # None, 0 or 1 unless set
 
 
 def _dtype_of(variable: Any) -> np.dtype[Any]:
@@ -76,6 +77,7 @@ def _of_zarr_node(name: str, node: Any, earlier: Earlier) -> Iterator[Part]:
         source = Source(node.shape, node.dtype, read, node.chunks, labels, history)
         yield from variable_parts(name, source, attributes)
     else:
+        yield from group_parts(name, dict(node.attrs))
         for key in sorted(node):
             yield from _of_zarr_node(f"{name}/{key}", node[key], earlier)
 
@@ -98,6 +100,7 @@ def zarr_regions(
 
 
 def _of_netcdf_group(name: str, group: Any) -> Iterator[Part]:
+    yield from group_parts(name, vars(group))
     for key, variable in group.variables.items():
         chunks = variable.chunking()
         chunks = chunks if isinstance(chunks, list) else None
@@ -118,9 +121,12 @@ def _of_hdf5(name: str, path: Path) -> Iterator[Part]:
     with h5py.File(path, "r", locking=False) as file:
         keys: list[str] = []
         file.visit(keys.append)
+        yield from group_parts(name, file.attrs)
         for key in keys:
-            if isinstance(dataset := file[key], h5py.Dataset):
-                yield from _variable(f"{name}/{key}", dataset, dataset.chunks, dataset.attrs, None)
+            if isinstance(node := file[key], h5py.Dataset):
+                yield from _variable(f"{name}/{key}", node, node.chunks, node.attrs, None)
+            else:
+                yield from group_parts(f"{name}/{key}", node.attrs)
 
 
 def _of_hdf5_or_netcdf(name: str, path: Path) -> Iterator[Part]:
@@ -159,13 +165,18 @@ def _of_raster(name: str, path: Path | str) -> Iterator[Part]:
             window = tuple((one.start, one.stop) for one in box[1:])
             return file.read(list(file.indexes[box[0]]), window=window)
 
+        tags = {f"{i}:{key}": x for i in (0, *file.indexes) for key, x in file.tags(i).items()}
+        properties = {key: getattr(file, key) for key in BAND_PROPERTIES}
+        tags |= {f"band {key}": x for key, x in properties.items() if set(x) - {None, 0, 1}}
         labels = {key: str(getattr(file, key)) for key in ("crs", "bounds", "nodata")}
+        labels |= labels_of(tags, None)
         shape, chunks = (file.count, *file.shape), (file.count, *file.block_shapes[0])
         yield name, Source(shape, np.dtype(file.dtypes[0]), read, chunks, labels)
+        yield from number_parts(name, tags)
 
 
 def _of_table(name: str, path: Path) -> Iterator[Part]:
-    if path.stat().st_size > TABLE_BYTES_MAX:
+    if path.stat().st_size > text.BYTES_MAX:
         return iter([(name, NoSummaryError("the table is too large to read at once"))])
     pandas = importlib.import_module("pandas")
     with open(path, "rb") as file:
@@ -200,28 +211,37 @@ def reader_of(path: Path) -> Reader | None:
     return next(found, BY_SUFFIX.get(path.suffix))
 
 
-def _of_path(name: str, path: Path, earlier: Earlier) -> Iterator[Part]:
+def _of_file(name: str, path: Path, version: int) -> Iterator[Part]:
+    reader = reader_of(path)
+    # Earlier recordings have CSV files as pandas reads them, and hashes of other texts.
+    if version > 2 and reader in (None, _of_table) and text.is_text(path):
+        reader = text.text_parts
+    return (reader or _of_bytes)(name, path)
+
+
+def _of_path(name: str, path: Path, earlier: Earlier, version: int) -> Iterator[Part]:
     if path.is_dir() and not is_zarr(path):
         for entry in sorted(x for x in os.listdir(path) if not x.startswith(".")):
-            yield from _of_path(f"{name}/{entry}", path / entry, earlier)
+            yield from _of_path(f"{name}/{entry}", path / entry, earlier, version)
     elif not earlier.has_changed(str(path)):  # what the other run has left would be equal to itself
         yield name, NoSummaryError("it is older than the run")
     elif path.is_dir():
         yield from _of_zarr_node(name, _open_zarr(path), earlier)
     else:
-        for key, part in (reader_of(path) or _of_bytes)(name, path):
+        for key, part in _of_file(name, path, version):
             if isinstance(part, Source):
                 part.history = History(earlier.is_reused(str(path)))
             yield key, part
 
 
-def file_parts(path: str, earlier: Earlier) -> Iterator[Part]:
-    """Yield the arrays of a file or folder that the run has written.
+def file_parts(path: str, earlier: Earlier, version: int = VERSION) -> Iterator[Part]:
+    """Yield the arrays of a file or folder that the run has written, for a version of recordings.
 
     Each array can be read until the next one is requested.
     """
     found = matches(path)
     for match in found:
-        yield from _of_path("" if match == path else f"/{Path(match).name}", Path(match), earlier)
+        name = "" if match == path else f"/{Path(match).name}"
+        yield from _of_path(name, Path(match), earlier, version)
     if not found:
         yield "", NoSummaryError("it does not exist")

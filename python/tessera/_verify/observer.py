@@ -13,7 +13,7 @@ from tessera._verify.deferred import DeferredWrites
 from tessera._verify.draws import Draws
 from tessera._verify.earlier import now_ns
 from tessera._verify.outputs import Outputs
-from tessera._verify.recording import Outcome, Result
+from tessera._verify.recording import Outcome, Recording, Result
 from tessera._verify.results import Results
 
 NO_VALUE = "it returned only None; if its tasks write files, name them with --output"
@@ -22,7 +22,7 @@ NO_VALUE = "it returned only None; if its tasks write files, name them with --ou
 class Observer:
     """Observes the program from its creation until `finish`, and passes each result to `add`.
 
-    The run on Dask has `causes`. The run on Tessera has the results that were `recorded` instead.
+    The run on Dask has `causes`. The run on Tessera has what was `recorded` instead.
     """
 
     def __init__(
@@ -31,7 +31,7 @@ class Observer:
         outputs: list[str],
         draws: Draws,
         causes: Causes | None,
-        recorded: list[Result],
+        recorded: Recording | None,
     ) -> None:
         self._draws, self._causes, self._has_outputs = draws, causes, bool(outputs)
         self._pid = os.getpid()

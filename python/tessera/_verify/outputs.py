@@ -18,7 +18,7 @@ from tessera._verify import calls, locations, other_files, regions, targets
 from tessera._verify.calls import Call
 from tessera._verify.causes import Causes
 from tessera._verify.earlier import Earlier, fingerprint, matches, now_ns, overlap, stamps_in
-from tessera._verify.recording import Result
+from tessera._verify.recording import VERSION, Recording, Result
 from tessera._verify.results import Results
 from tessera._verify.targets import Target
 
@@ -62,10 +62,10 @@ def _changed_ns(path: str) -> int:
 
 
 class Outputs:
-    """The targets of one run. `recorded` has the results of Dask's run, if that came before."""
+    """The targets of one run. `recorded` is Dask's run, if that came before."""
 
     def __init__(
-        self, results: Results, causes: Causes | None, named: list[str], recorded: list[Result]
+        self, results: Results, causes: Causes | None, named: list[str], recorded: Recording | None
     ) -> None:
         self._results, self._causes = results, causes
         self._pid, self._lock = os.getpid(), results.lock
@@ -78,7 +78,8 @@ class Outputs:
         self._named = [(x, fingerprint(x.path)) for x in map(targets.of_path, named)]
         for target, _ in self._named:
             self.earlier.note_at_start(target.path)
-        for result in recorded:
+        self._version = recorded.version if recorded else VERSION
+        for result in recorded.results if recorded else ():
             if location := result.location or result.file:  # version 1 has no locations
                 path = targets.of_path(location).path
                 self.earlier.note_at_start(path)
@@ -98,7 +99,7 @@ class Outputs:
                 self._causes.annotate_file(result, _changed_ns(path))
             if self._causes is not None:
                 result.end = fingerprint(path) if result.start else ""
-            return file_parts(path, self.earlier)
+            return file_parts(path, self.earlier, self._version)
 
         self._covered.update([path, *matches(path)])
         result.location = self._name_of(path)

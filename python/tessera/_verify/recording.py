@@ -14,7 +14,10 @@ from typing import Any
 
 FORMAT = "tessera recording"
 MISSING = "[missing]"  # ends the name of the part that has the gaps of a packed variable
-VERSION = 2  # version 1 lacks the fields that are marked below
+ATTRIBUTE = "the attribute "  # starts the labels of attributes that version 2 lacks
+ATTRIBUTES_OF = ".attrs"  # follows the name of their owner in the parts that hold attributes
+VERSION = 3  # earlier versions lack the fields that are marked below
+LIMITS = ("valid_min", "valid_max", "valid_range")  # version 2 has their first digits as labels
 FIRST_LABELS = (  # those of version 1
     *("units", "calendar", "scale_factor", "add_offset", "_FillValue", "missing_value"),
     *("dims", "pandas dtype", "crs", "bounds", "nodata", "unknown format"),
@@ -62,6 +65,10 @@ class Summary:
     limits: list[float] = field(default_factory=list)  # the smallest and largest finite values
     not_finite: int = 0
     history: History = field(default_factory=History, compare=False)  # since version 2
+    # Since version 3. A fingerprint is a hash of the repr, and has to be the same in all versions.
+    bands: dict[str, str] | None = field(default=None, repr=False)  # the sums by magnitude
+    signs: int = field(default=0, repr=False)  # a hash of the signs of floating-point numbers
+    last_digit: float = field(default=0.0, repr=False)  # its unit, if the numbers were text
 
 
 @dataclass
@@ -118,6 +125,11 @@ class Recording:
     outcome: Outcome
     version: int = VERSION
     seed: int = 0  # of the random generators that the program does not seed
+
+
+def is_of_attributes(name: str) -> bool:
+    """Whether a part holds attributes."""
+    return name.endswith(ATTRIBUTES_OF) or f"{ATTRIBUTES_OF}[" in name
 
 
 def _header_of(path: str) -> dict[str, Any] | None:
@@ -177,13 +189,31 @@ def _renumber_pages(result: Result) -> None:
         result.parts |= {f"{file}/{x}": page for x, page in zip(numbers, pages, strict=True)}
 
 
-def reduce_to_version_1(results: list[Result]) -> list[Result]:
-    """Remove from the results of a run what a recording of version 1 cannot have."""
+def _reduce_to_version_2(result: Result) -> None:
+    for name, summary in result.parts.items():
+        for key in LIMITS:
+            if numbers := result.parts.get(f"{name}{ATTRIBUTES_OF}[{key!r}]"):
+                summary.labels[key] = " ".join(f"{x:.5g}" for x in numbers.values or ())
+            elif text := summary.labels.get(ATTRIBUTE + key):
+                summary.labels[key] = text.strip("[]").replace(",", "")
+        summary.labels = {k: x for k, x in summary.labels.items() if not k.startswith(ATTRIBUTE)}
+    result.parts = {name: x for name, x in result.parts.items() if not is_of_attributes(name)}
+
+
+def _reduce_to_version_1(result: Result) -> None:
+    result.parts = {name: x for name, x in result.parts.items() if not name.endswith(MISSING)}
+    for summary in result.parts.values():
+        summary.labels = {key: x for key, x in summary.labels.items() if key in FIRST_LABELS}
+
+
+def reduce_to(version: int, results: list[Result]) -> list[Result]:
+    """Remove from the results of a run what a recording of an earlier version cannot have."""
     for result in results:
-        result.parts = {name: x for name, x in result.parts.items() if not name.endswith(MISSING)}
-        for summary in result.parts.values():
-            summary.labels = {key: x for key, x in summary.labels.items() if key in FIRST_LABELS}
-    return [result for result in results if not result.is_around_arrays]
+        if version <= 2:
+            _reduce_to_version_2(result)
+        if version == 1:
+            _reduce_to_version_1(result)
+    return [x for x in results if version > 1 or not x.is_around_arrays]
 
 
 def load(path: str) -> Recording:

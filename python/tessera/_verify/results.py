@@ -12,7 +12,7 @@ from tessera._verify.calls import Site
 from tessera._verify.causes import Causes
 from tessera._verify.draws import Draws
 from tessera._verify.meter import Meter
-from tessera._verify.recording import Result
+from tessera._verify.recording import Result, is_of_attributes
 
 
 class Results:
@@ -48,7 +48,7 @@ class Results:
                 fill(result, parts())
             except Exception as error:
                 result.omitted["..."] = f"it could not be read ({type(error).__name__}: {error})"
-            if result.file and not (result.parts or result.omitted):
+            if result.file and not result.omitted and all(map(is_of_attributes, result.parts)):
                 result.omitted[""] = "it has no arrays"
             if self._causes is not None and not result.writes:  # a write is annotated at its call
                 self._causes.annotate(result)

@@ -8,7 +8,8 @@ another order, then their sums differ by about the norm of the cell's difference
 Numbers are summed as `asinh(x / scale)`, where the scale is a typical magnitude. This measures
 absolute errors below the scale and relative errors above it, so that a fill value such as 1e36 does
 not hide its neighbours. The scale is rounded both down and up to a power of four. Two arrays that
-are nearly equal therefore always have a scale in common.
+are nearly equal therefore always have a scale in common. The elements below the scale are compared
+through the sums of magnitudes.py.
 """
 
 import base64
@@ -23,6 +24,7 @@ from typing import Any
 import numpy as np
 from numpy.typing import NDArray
 
+from tessera._verify.magnitudes import Bands, mixed, weights_of
 from tessera._verify.recording import History, Summary
 
 CELLS = 256  # an array with no more elements than this is stored whole
@@ -34,6 +36,8 @@ TEXT_CHARACTERS = 80
 NUMBER_KINDS = "iufc"
 
 Box = tuple[slice, ...]
+# A name, with an array, a scalar, or the reason why the part cannot be compared.
+Part = tuple[str, Any]
 
 
 class NoSummaryError(Exception):
@@ -50,6 +54,12 @@ class Source:
     chunks: Sequence[int] | None = None
     labels: dict[str, str] = field(default_factory=dict)
     history: History = field(default_factory=History)
+    last_digit: float = 0.0  # its unit, if the numbers were read from text
+
+
+def source_of(array: NDArray[Any]) -> Source:
+    """Return the source for an array in memory."""
+    return Source(array.shape, array.dtype, lambda box: array[box or ...])
 
 
 def cell_counts(shape: Sequence[int]) -> list[int]:
@@ -123,13 +133,9 @@ def _scale_exponents(source: Source) -> list[int]:
     return [lower, lower + 2]
 
 
-def _mixed(words: NDArray[np.uint64]) -> NDArray[np.uint64]:
-    """Scramble 64-bit words one to one. Zero stays zero."""
-    words = words * np.uint64(0x9E3779B97F4A7C15)
-    words ^= words >> np.uint64(32)
-    words *= np.uint64(0xBF58476D1CE4E5B9)
-    words ^= words >> np.uint64(29)
-    return words
+def shortened(text: str, limit: int) -> str:
+    """Return a text, or its start and its hash if it has more characters than the limit."""
+    return text if len(text) <= limit else f"{text[: limit // 2]}... (hash {_hash_of(text):016x})"
 
 
 def _text_of(element: Any) -> str:
@@ -137,13 +143,12 @@ def _text_of(element: Any) -> str:
     is_vague = " at 0x" in text or "..." in text  # NumPy and pandas abbreviate long arrays
     if is_vague and not isinstance(element, (str, bytes)):
         raise NoSummaryError(f"it contains objects of the type {type(element).__name__}")
-    if len(text) <= TEXT_CHARACTERS:
-        return text
-    return f"{text[:40]}... (hash {_hash_of(text):016x})"
+    return shortened(text, TEXT_CHARACTERS)
 
 
 def _hash_of(text: str) -> int:
-    return int.from_bytes(hashlib.blake2b(text.encode(), digest_size=8).digest(), "little")
+    data = text.encode(errors="backslashreplace")
+    return int.from_bytes(hashlib.blake2b(data, digest_size=8).digest(), "little")
 
 
 def _exact_words(block: NDArray[Any]) -> NDArray[np.uint64]:
@@ -168,12 +173,8 @@ class _Cells:
             stop, edges = start + block.shape[axis], self._edges[axis]
             first, last = np.searchsorted(edges, [start, stop - 1], "right") - 1
             cells.append(slice(first, last + 1))
-            words = _mixed(np.arange(start, stop, dtype=np.uint64) + np.uint64(axis + 1 << 48))
-            if block.dtype == np.uint64:
-                weights: NDArray[Any] = words | np.uint64(1)
-            else:
-                uniform = words.view(np.int64) * 2.0**-65  # between -0.25 and 0.25
-                weights = uniform + np.copysign(0.875, uniform)
+            words = mixed(np.arange(start, stop, dtype=np.uint64) + np.uint64(axis + 1 << 48))
+            weights = words | np.uint64(1) if block.dtype == np.uint64 else weights_of(words)
             weighted = block * weights.reshape(-1, *[1] * (block.ndim - axis - 1))
             block = np.add.reduceat(weighted, np.maximum(edges[cells[-1]] - start, 0), axis)
         sums[tuple(cells)] += block
@@ -190,9 +191,10 @@ class _Accumulator:
         self._sums = {exponent: np.zeros(self._cells.counts) for exponent in exponents}
         self._totals = dict.fromkeys(exponents, 0.0)
         self._limits = [math.inf, -math.inf]
+        self._bands = Bands(source.shape)
 
     def _add_words(self, offsets: Sequence[int], words: NDArray[np.uint64]) -> None:
-        words = _mixed(words)
+        words = mixed(words)
         self._cells.add(self._digests, offsets, words)
         self._unordered_digest = (self._unordered_digest + int(words.sum())) % 2**64
 
@@ -212,7 +214,9 @@ class _Accumulator:
             self._totals[exponent] += float(terms.sum())
 
     def add(self, offsets: Sequence[int], block: NDArray[Any]) -> None:
-        if block.dtype.kind not in "fc":
+        if block.dtype.kind in "fc":
+            self._bands.add(offsets, block)
+        else:
             self._add_words(offsets, _exact_words(block))
         if self._sums:
             self._add_numbers(offsets, block.real, 1.0)
@@ -225,6 +229,7 @@ class _Accumulator:
         summary.totals = {str(exponent): total for exponent, total in self._totals.items()}
         summary.limits = self._limits if self._limits[0] <= self._limits[1] else []
         summary.not_finite = self._not_finite
+        summary.bands, summary.signs = self._bands.encoded(), self._bands.signs
 
 
 def _listed(values: NDArray[Any]) -> list[Any]:
@@ -241,7 +246,7 @@ def _listed(values: NDArray[Any]) -> list[Any]:
 def summarize(source: Source) -> Summary:
     """Return the summary of an array, or raise NoSummaryError."""
     summary = Summary(list(source.shape), str(source.dtype), source.labels, history=source.history)
-    size = math.prod(source.shape)
+    size, summary.last_digit = math.prod(source.shape), source.last_digit
     with np.errstate(all="ignore"):
         if size > CELLS:
             accumulator = _Accumulator(source)

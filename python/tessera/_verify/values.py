@@ -12,37 +12,20 @@ from typing import Any
 
 import numpy as np
 
+from tessera._verify.attributes import MARKERS, group_parts, labels_of, number_parts
 from tessera._verify.recording import MISSING, Result
-from tessera._verify.summaries import Box, NoSummaryError, Source, summarize
+from tessera._verify.summaries import Box, NoSummaryError, Part, Source, source_of, summarize
 
 SCALARS = (numbers.Number, str, bytes, np.generic, datetime.date, datetime.timedelta, type(None))
 SEPARATE_SCALARS = 64  # more scalars than this are summarized together
 PARTS_MAX = 10_000
 DEPTH_MAX = 20
-# These attributes change the meaning of the values. Others may hold the time of the run.
-MARKERS = ("_FillValue", "missing_value")
-ATTRIBUTES = ("units", "calendar", "scale_factor", "add_offset", "_Unsigned", *MARKERS)
-LIMITS = ("valid_min", "valid_max", "valid_range")  # which a program may compute, with rounding
-
-# A name, with an array, a scalar, or the reason why the part cannot be compared.
-Part = tuple[str, Any]
 
 
 def _is_instance(value: object, module: str, *names: str) -> bool:
     """Like `isinstance`, for classes of a library that need not be imported."""
     library = sys.modules.get(module)
     return isinstance(value, tuple(getattr(library, x) for x in names if hasattr(library, x)))
-
-
-def labels_of(attributes: Mapping[Any, Any], dimensions: Iterable[Any] | None) -> dict[str, str]:
-    """Return the metadata of a variable that has to be equal."""
-    labels = {name: str(attributes[name]) for name in ATTRIBUTES if name in attributes}
-    for name in attributes.keys() & LIMITS:
-        limits = np.ravel(attributes[name])
-        labels[name] = " ".join(f"{x:.5g}" if limits.dtype.kind == "f" else str(x) for x in limits)
-    if "coordinates" in attributes:
-        labels["coordinates"] = " ".join(sorted(str(attributes["coordinates"]).split()))
-    return labels if dimensions is None else labels | {"dims": str(tuple(map(str, dimensions)))}
 
 
 def array_parts(name: str, source: Source) -> Iterator[Part]:
@@ -67,6 +50,7 @@ def array_parts(name: str, source: Source) -> Iterator[Part]:
 def variable_parts(name: str, source: Source, attributes: Mapping[Any, Any]) -> Iterator[Part]:
     """Yield a stored variable. Packed integers have a tolerance, so their gaps are a part too."""
     yield from array_parts(name, source)
+    yield from number_parts(name, attributes)
     markers = [x for key in MARKERS if key in attributes for x in np.ravel(attributes[key])]
     if markers and source.dtype.kind in "iu" and "scale_factor" in attributes:
 
@@ -89,8 +73,7 @@ def _of_numpy(name: str, array: Any) -> Iterator[Part]:
         fill = np.ma.filled(array[key]).ravel()[0]
         yield from _labelled(iter([(name, shown)]), {"the fill value": str(fill)})
     else:
-        data = np.asarray(array)
-        yield from array_parts(name, Source(data.shape, data.dtype, lambda box: data[box or ...]))
+        yield from array_parts(name, source_of(np.asarray(array)))
 
 
 def _labelled(parts: Iterator[Part], labels: dict[str, str]) -> Iterator[Part]:
@@ -122,6 +105,9 @@ def _of_xarray(name: str, value: Any, depth: int) -> Iterator[Part]:
         if getattr(variable, "_in_memory", True):
             labels = labels_of(variable.attrs, variable.dims) | roles.get(key, {})
             yield from _labelled(parts_of(key, variable.data, depth + 1), labels)
+            yield from number_parts(key, variable.attrs)
+    if is_dataset:
+        yield from group_parts(name, value.attrs)
 
 
 def _of_pandas(name: str, value: Any) -> Iterator[Part]:

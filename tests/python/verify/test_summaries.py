@@ -8,13 +8,7 @@ import re
 import numpy as np
 import pytest
 from tessera._verify import summaries
-from tessera._verify.differences import (
-    OTHER_ORDER,
-    Tolerance,
-    of_small_elements,
-    of_types,
-    of_values,
-)
+from tessera._verify.differences import OTHER_ORDER, Tolerance, of_types, of_values
 from tessera._verify.recording import _summary_from
 from tessera._verify.summaries import Source, summarize
 
@@ -163,7 +157,7 @@ def test_a_large_array_is_read_in_parts_and_has_a_small_summary(monkeypatch):
 def test_an_error_beside_much_larger_elements_is_noticed_unless_it_is_rounding():
     def doubt(first, second):
         pair = (summary_of(np.array(x, "f4")) for x in (first, second))
-        return of_small_elements(*pair, Tolerance(), False)
+        return of_values(*pair, Tolerance(), False).text
 
     falling = np.logspace(8, -4, 50)
     assert "[2]" in doubt([101325, 90000, 2.236], [101325, 90000, 0])

@@ -82,6 +82,28 @@ def test_written_files_are_read_back():
     assert "units is m with Dask and K with Tessera" in found[12]
 
 
+def test_attributes_are_compared_apart_from_rounding_and_the_time_of_the_run():
+    status, report = verified("""
+        import datetime, time, uuid, xarray as xr
+        now = datetime.datetime.now()
+        run = {"history": f"{now}: {time.ctime()}", "id": str(uuid.uuid4()), "at": time.time()}
+        def data(**attrs): return xr.DataArray(x, name="v", attrs=attrs)
+        same = data(**run, mean=1 / 3 + FAULT * 1e-15, levels=[1, 2]).to_dataset(promote_attrs=True)
+        same.compute(), same.to_netcdf("a.nc"), same.to_zarr("a.zarr", mode="w", zarr_format=2)
+        data(positive=["up", "down"][FAULT]).compute()
+        data(mean=0.5 + FAULT * 1e-6).to_netcdf("b.nc")
+        data().to_dataset().assign_attrs(run=FAULT).to_zarr("b.zarr", mode="w")
+        data().to_dataset().assign_attrs({} if FAULT else {"title": "rain"}).to_netcdf("c.nc")
+        data(start=f"2001-01-0{1 + FAULT}").compute()
+    """)
+    assert status == DIFFERENT
+    assert "8 results: 5 different, 3 equal" in report
+    found = lines_under("Different", report)
+    assert list(found) == [11, 12, 13, 14, 15]
+    assert "the attribute positive is up with Dask and down with Tessera" in found[11]
+    assert "the attribute title is rain with Dask and missing with Tessera" in found[14]
+
+
 def test_every_form_of_to_hdf5_is_read_back():
     status, report = verified("""
         FAULT and os.remove("same.h5"), da.to_hdf5("same.h5", {"/a": x, "/b": x.T})
@@ -293,6 +315,14 @@ def test_the_files_in_a_recording_of_version_1_can_be_compared():
     assert re.findall(r"- (\d+): ", run.stderr) == ["7"]
 
 
+def test_tables_and_attributes_in_a_recording_of_version_2_can_be_compared():
+    for name in "program.py", "dask.jsonl":
+        shutil.copy(folders.HELPERS / "verify/version-2" / f"{name}.txt", name)
+    run = tessera("--verify", "dask.jsonl", "program.py", FAULT="1")
+    assert "7 results: 3 different, 4 equal" in run.stderr
+    assert "valid_range is 0 1e+05 with Dask and 1 1e+05 with Tessera" in run.stderr
+
+
 @pytest.mark.parametrize(
     ("words", "content", "message"),
     [
@@ -301,7 +331,7 @@ def test_the_files_in_a_recording_of_version_1_can_be_compared():
         ("--verify missing", "", "cannot read missing"),
         ("--verify file", "print(1)", "file is not a recording"),
         ("--verify file", '{"format": "tessera recording", "version": 1}', "incomplete"),
-        ("--verify file", '{"format": "tessera recording", "version": 3}', "a later release"),
+        ("--verify file", '{"format": "tessera recording", "version": 4}', "a later release"),
         ("--verify file --rtol -1", "", "--rtol needs a number"),
         ("--record file --verify file", "", "cannot be combined"),
         ("--rtol 1", "", "--rtol needs --verify"),
