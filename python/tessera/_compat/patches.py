@@ -22,6 +22,7 @@ Function = Callable[..., Any]
 MODULES = {
     "xarray": (
         "xarray.patches",
+        "xarray.declarations",
         "xarray.writers.patches",
         "xarray.patches_objects",
     ),

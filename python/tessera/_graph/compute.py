@@ -10,6 +10,7 @@ from typing import Any
 from tessera import _core
 from tessera._graph.annotations import annotated
 from tessera._graph.collections import (
+    Masked,
     as_deferred,
     has_grid,
     is_expression,
@@ -258,6 +259,8 @@ def _persisted(
 ) -> Any:
     """Return `values` persisted. `found` has the arrays inside them by their ids."""
     real = dict(zip(found, real_arrays(list(found.values()), how), strict=True))
+    masked = [x for x in leaves(values, Masked) if x._fill_source is not None]
+    with_fills = dict(zip(map(id, masked), real_arrays(masked, how), strict=True))
     parts: dict[int, Any] = {}
     for x in real.values():
         with_arrays_changed(lambda part: parts.setdefault(id(part), part), x)
@@ -286,10 +289,13 @@ def _persisted(
     def replace(leaf: Any) -> Any:
         if isinstance(leaf, Deferred):
             return holding(made[id(leaf)], getattr(leaf, "_length", None))
-        return with_arrays_changed(kept_like, leaf)
+        result = with_arrays_changed(kept_like, leaf)
+        if (found := with_fills.get(id(leaf))) is None:
+            return result
+        return result._with_fill(found._fill, found._fill_source)
 
     try:
         return mapped(replace, values)
     finally:  # these functions form a cycle, which must not keep persisted chunks alive
-        for held_by_cycle in (made, real, blocks):
+        for held_by_cycle in (made, real, blocks, with_fills):
             held_by_cycle.clear()

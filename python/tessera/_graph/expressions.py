@@ -29,7 +29,7 @@ class Handle(bytearray):
     results: Sequence[Any] = ()  # the dtype and the chunks of each
     guards: Any = None  # of what the function has read, if the last plan has translated it
     remark = ""  # whether the last plan has translated the function, or why not
-    warning_checks: Any = None  # which keeps its entry in `uncorrectable` alive
+    strict_checks: Any = None  # which keeps its entry in `uncorrectable` alive
     retries: int | None = None  # of its annotation
 
     def __init__(self) -> None:

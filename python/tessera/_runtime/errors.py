@@ -65,6 +65,12 @@ class UndeclaredMaskError(UndeclaredError, TypeError):
     fill_value: complex | None = None  # the chunk's, unless that is the default
 
 
+class UndeclaredFillError(UndeclaredError, ValueError):
+    """The masked chunk has another fill value."""
+
+    fill_value: complex | None = None  # the chunk's, unless that is the default
+
+
 class UndeclaredTypeError(UndeclaredError, TypeError):
     """The chunk is no dense array, such as a sparse matrix, a quantity with units or a dict."""
 

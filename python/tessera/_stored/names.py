@@ -236,6 +236,7 @@ NAMES = {
     "array._adapt:object_rules": "_stored.objects:object_rules",
     "array._apply:place_of": "array._functions.apply:chunk_index",
     "array._base.adapt:dispatch": "array._classes.dispatch:dispatch",
+    "array._base.dtypes:WarningCheck": "array._base.dtypes:StrictCheck",
     "array._blockwise:finest_cuts": "array._ops.apply.blockwise:finest_chunking",
     "array._blockwise:with_gaps": "array._ops.apply.blockwise:with_references",
     "array._classes.dispatch:_where_of_data": "array._ops.elementwise.table:where",

@@ -8,7 +8,8 @@ as objects, a delayed argument or many variables, is one delayed call for each b
 import contextlib
 import copy
 import math
-from collections.abc import Callable, Hashable, Mapping, Sequence
+from collections import defaultdict
+from collections.abc import Callable, Hashable, Iterable, Mapping, Sequence
 from functools import partial
 from itertools import product
 from typing import Any
@@ -27,6 +28,7 @@ from tessera._graph.task_graph import LAZY
 from tessera._runtime.chunk_sizes import chunk_slice
 from tessera._runtime.limits import check_chunk_objects
 from tessera._util.nested import leaves
+from tessera.array._base.calls import make
 from tessera.array._base.chunk_types import foreign_meta, is_foreign
 from tessera.array._base.encoded import has_fixed_size
 from tessera.array._functions import marshal
@@ -230,6 +232,32 @@ def _labelled_call(*args: Any) -> LabelledCall:
 CALLERS[_run] = _labelled_call
 
 
+def _reduced_dims(name: Hashable, lacking: Iterable[Hashable], wholes: Any) -> list[Hashable]:
+    """Return those of the dimensions that a result lacks along which its blocks may differ."""
+    given = [x.variables[name] for x in wholes if name in x.variables]
+    return [dim for dim in lacking if not given or any(dim in one.dims for one in given)]
+
+
+def _differs(name: Hashable, dims: Iterable[Hashable]) -> str:
+    what = "the result" if name == DATA else f"the variable {name!r}"
+    return (
+        f"map_blocks: {what} differs between the blocks along {', '.join(map(repr, dims))}, which "
+        "it lacks; rechunk the input to one chunk along the dimensions that the function reduces"
+    )
+
+
+def _common(name: Hashable, stacked: Any, own: Sequence[Hashable], wholes: Any) -> Any:
+    """Return the values of a variable on which all blocks along its other dimensions agree."""
+    lacking = [dim for dim in stacked.dims if dim not in own]
+    reduced = _reduced_dims(name, lacking, wholes)
+    stacked = stacked.isel({dim: -1 for dim in lacking if dim not in reduced})
+    if not reduced:
+        return stacked
+    last = stacked.isel(dict.fromkeys(reduced, -1))
+    agrees = ((stacked == last) | (stacked.isnull() & last.isnull())).all(reduced)
+    return last.copy(data=make.require(last.data, agrees.data, _differs(name, reduced)))
+
+
 def _on_chunks(func: Any, inputs: Any, kwargs: Any, chunks: Chunks, expected: _Expected) -> Any:
     """Return the lazy data of the result, or None if one function on chunks cannot make them."""
     wholes = [_dataset(x) for x in inputs if isinstance(x, LABELLED)]
@@ -259,17 +287,19 @@ def _on_chunks(func: Any, inputs: Any, kwargs: Any, chunks: Chunks, expected: _E
         for (own, dtype), order in zip(expected.lazy.values(), orders, strict=True)
     ]
     made = declared(marshal.apply, kernel, [one.set_dims(dims).data for one in lazy], results)
-    return [
-        xarray.Variable(order, x)
-        .isel(dict.fromkeys(set(order) - set(own), -1))
-        .transpose(*own)
-        .data
-        for x, (own, _), order in zip(made, expected.lazy.values(), orders, strict=True)
-    ]
+    stacked = zip(expected.lazy.items(), map(xarray.Variable, orders, made), strict=True)
+    return [_common(name, x, own, wholes).transpose(*own).data for (name, (own, _)), x in stacked]
 
 
 def _call(func: Any, expected: _Expected, index: ChunkIndex, kwargs: Any, *blocks: Any) -> Any:
     return expected.data(func(*blocks, **kwargs), index)
+
+
+def _common_piece(message: str, *pieces: Any) -> Any:
+    first, *others = (xarray.Variable(range(np.ndim(one)), one) for one in pieces)
+    if not all(map(first.equals, others)):
+        raise ValueError(message)
+    return pieces[0]
 
 
 def _joined(pieces: Mapping[tuple[int, ...], Any], counts: Sequence[int], at: Any = ()) -> Any:
@@ -281,22 +311,34 @@ def _joined(pieces: Mapping[tuple[int, ...], Any], counts: Sequence[int], at: An
 
 def _by_calls(func: Any, inputs: Any, kwargs: Any, chunks: Chunks, expected: _Expected) -> Any:
     """Return the lazy data of the result. Where workers cannot run `func`, it gets lazy blocks."""
-    pieces: list[dict[tuple[int, ...], Any]] = [{} for _ in expected.lazy]
     call = partial(Delayed, _call) if (is_deferred := runs_python()) else _call
     shared = Captured(expected, by_reference=True) if is_deferred else expected
     check_chunk_objects("map_blocks", math.prod(map(len, chunks.values())))
+    calls: list[tuple[ChunkIndex, Any]] = []
     for numbers in product(*(range(len(sizes)) for sizes in chunks.values())):
         index = dict(zip(chunks, numbers, strict=True))
-        made: Any = call(func, shared, index, kwargs, *(_block(x, chunks, index) for x in inputs))  # type: ignore[arg-type]
-        sizes = expected.sizes(index)
-        for i, (dims, dtype) in enumerate(expected.lazy.values()):
-            shape, meta = tuple(sizes[dim] for dim in dims), expected.metas[i]
-            piece = (
-                da.from_delayed(made[i], shape, dtype, meta) if is_deferred else da.array(made[i])
+        blocks = (_block(x, chunks, index) for x in inputs)
+        calls.append((index, call(func, shared, index, kwargs, *blocks)))  # type: ignore[arg-type]
+
+    wholes, results = [_dataset(x) for x in inputs if isinstance(x, LABELLED)], []
+    for i, (name, (dims, dtype)) in enumerate(expected.lazy.items()):
+        lacking = [dim for dim, sizes in chunks.items() if len(sizes) > 1 and dim not in dims]
+        reduced = _reduced_dims(name, lacking, wholes)
+        versions = defaultdict(list)
+        for index, made in calls:
+            if not any(index[dim] for dim in lacking if dim not in reduced):
+                versions[tuple(index.get(dim, 0) for dim in dims)].append(made[i])
+        common = partial(Delayed, _common_piece) if is_deferred else _common_piece
+        pieces = {}
+        for at, some in versions.items():
+            piece = common(_differs(name, reduced), *some) if reduced else some[0]
+            shape = tuple(expected.chunks[dim][n] for dim, n in zip(dims, at, strict=True))
+            meta = expected.metas[i]
+            pieces[at] = (
+                da.from_delayed(piece, shape, dtype, meta) if is_deferred else da.array(piece)
             )
-            pieces[i][tuple(index.get(dim, 0) for dim in dims)] = piece
-    counts = [[len(expected.chunks[dim]) for dim in dims] for dims, _ in expected.lazy.values()]
-    return list(map(_joined, pieces, counts))
+        results.append(_joined(pieces, [len(expected.chunks[dim]) for dim in dims]))
+    return results
 
 
 def _output_chunks(template: Any, chunks: Chunks) -> Chunks:

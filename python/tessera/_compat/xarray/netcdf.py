@@ -34,7 +34,6 @@ from tessera._util.warnings import warn_unknown
 from tessera.array._base.chunks import is_unknown
 from tessera.array._base.dtypes import has_native_order
 from tessera.array._base.encoded import from_stored, stored
-from tessera.array._functions.unsized import without_undeclared_mask
 from tessera.array._ops.io import store as objects
 from tessera.array._ops.io.destination import FETCH_BYTES, Destination
 
@@ -201,7 +200,7 @@ def file_write(
     warn_unknown("to_netcdf", options, tuple(OPTIONS))
     for variable in variables:
         variable.use_stored_names()
-    arrays = [without_undeclared_mask("to_netcdf", in_parts(x)) for x in sources]
+    arrays = list(map(in_parts, sources))
     return FileWrite(arrays, variables, options.get("lock", True), regions)
 
 

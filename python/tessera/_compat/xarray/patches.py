@@ -20,7 +20,6 @@ from tessera._compat.xarray.quantities import (
 )
 from tessera._graph.collections import (
     ARRAYS,
-    Masked,
     is_expression,
     lazy_variables,
     variables_of,
@@ -107,14 +106,6 @@ def _encode_times(usual: Function, /, times: Any, *args: Any, **keywords: Any) -
         if (given.get("units") is None) != (given.get("dtype") is None):
             (times,) = _loaded(times)
     return usual(times, *args, **keywords)
-
-
-@wraps("xarray.core.variable:as_compatible_data", everywhere=True)
-def _unmask(usual: Function, /, data: Any, *args: Any, **keywords: Any) -> Any:
-    """xarray turns the mask of NumPy's and Dask's arrays into NaN."""
-    if isinstance(data, Masked):
-        data = where_method(data.data, ~data.mask)
-    return usual(data, *args, **keywords)
 
 
 @wraps("xarray.core.common:_full_like_variable")

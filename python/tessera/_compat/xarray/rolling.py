@@ -26,7 +26,6 @@ from tessera._graph.collections import variables_of, with_arrays_changed
 from tessera._runtime.fast_paths import DeclinedError, FastPath, declining, require
 from tessera.array._base.calls import make
 from tessera.array._chunking.calls import by_rule
-from tessera.array._functions.unsized import without_undeclared_mask
 from tessera.array._ops.reduction.table import STATISTICS
 
 # xarray fills the missing values of these before it reduces, so `skipna` has no effect.
@@ -67,7 +66,7 @@ def _like(example: Any, obj: Any, data: Any) -> Any:
 
 
 def _rolling_axes(x: Any, dtype: Any, *args: Any) -> Any:
-    return make.rolling_axes(without_undeclared_mask("rolling", x), *args).astype(dtype, copy=False)
+    return make.rolling_axes(x, *args).astype(dtype, copy=False)
 
 
 def _rolled(windows: Any, x: Any, name: str, min_count: int, example: Any) -> Any:

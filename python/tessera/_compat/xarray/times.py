@@ -11,7 +11,6 @@ import tessera.array as da
 from tessera import _core
 from tessera._compat.flox.groups import NAT
 from tessera._runtime.errors import UndeclaredValueError
-from tessera._util.warnings import warn
 from tessera.array._functions.origins import or_instead
 
 
@@ -39,17 +38,9 @@ def _field(access: Callable[..., Any], name: str, times: da.Array, has_nat: bool
     return da.map_blocks(partial(function, access), times, name, dtype=dtype, **form)
 
 
-def _field_with_nan(access: Callable[..., Any], name: str, times: da.Array) -> Any:
-    warn(
-        f"dt.{name}: the times contain NaT, so the field has NaN although it was declared as "
-        "integers; mean, isnull and fillna do not treat these as missing. Use fillna on the times"
-    )
-    return _field(access, name, times, True)
-
-
 def date_field(access: Callable[..., Any], times: da.Array, name: str) -> Any:
     """Apply xarray's function `access`. A compute that meets NaT starts again with floats."""
     if _has_nat(times):
         return _field(access, name, times, True)
     made = _field(access, name, times, False)
-    return or_instead(made, partial(_field_with_nan, access, name))
+    return or_instead(made, partial(_field, access, name, has_nat=True))

@@ -9,6 +9,7 @@ import weakref
 from collections.abc import Hashable, Sequence
 from typing import Any
 
+from tessera._graph.collections import arrays_of
 from tessera._graph.delayed import Delayed, delayed
 from tessera._graph.expressions import (
     in_form_of,
@@ -65,7 +66,7 @@ class Memo:
 
     def real(self, x: Any, how: Scheduling) -> Any:
         """Return the array that `x` stands for in this compute, or None if that takes a step."""
-        if x._origin is None and x._is_counted:
+        if x._is_counted and all(part._origin is None for part in arrays_of(x)):
             return x
         self.resolver = self.resolver or x._resolver(self.is_lasting)
         return self.resolver.real(x, how)

@@ -11,7 +11,6 @@ from typing import TYPE_CHECKING, Any
 import numpy as np
 
 from tessera._runtime.errors import UndeclaredTypeError
-from tessera._util.warnings import warn
 
 if TYPE_CHECKING:
     from numpy.typing import DTypeLike
@@ -192,7 +191,7 @@ class DtypeCheck:
             self.check_dtype(getattr(chunk, "dtype", None))
 
 
-class WarningCheck(DtypeCheck):
+class StrictCheck(DtypeCheck):
     """The check of a result that is followed by operations that a compute cannot repeat."""
 
     def __init__(self, dtype: np.dtype[Any]) -> None:
@@ -200,7 +199,7 @@ class WarningCheck(DtypeCheck):
 
     def check_dtype(self, found: Any) -> None:
         if can_replace(found, self.dtype) and found.newbyteorder("=") != self.dtype:
-            warn(
+            raise TypeError(
                 f"compute: a function returned {found}, but an unpickled array or a long chain of "
                 f"operations uses the declared {self.dtype}; declare the dtype that it returns "
                 "with dtype= or output_dtypes="

@@ -67,6 +67,15 @@ def undeclared_mask(value: Any, dtype: Any) -> UndeclaredMaskError:
     return error
 
 
+def fill_bytes(fill_value: Any, dtype: np.dtype[Any]) -> bytes:
+    """Return a fill value in a form that can be compared. None stands for the default."""
+    if dtype.kind not in "biuf":
+        return b""
+    with np.errstate(all="ignore"):
+        value = np.ma.default_fill_value(dtype) if fill_value is None else fill_value
+        return np.array(value).astype(dtype).tobytes()
+
+
 def with_invalid_as_nan(x: Any) -> Any:
     """Return a plain array for a masked one whose sources hide nothing. Others stay as they are.
 

@@ -29,6 +29,7 @@ from tessera.array._classes.array import Array
 from tessera.array._classes.display import known_axes
 from tessera.array._functions import marshal
 from tessera.array._functions.apply import Task
+from tessera.array._functions.fill_values import MIXED, FillSource
 from tessera.array._functions.layouts import Axis
 from tessera.array._functions.origins import is_recorded, with_fallback
 from tessera.array._ops.convert import asarray, expression_of, is_container, masked_of_numpy
@@ -46,8 +47,15 @@ def _run_unmask(task: Task) -> list[Any]:
 
 def _computed(data: Any, mask: Any, fill_value: Any, hardness: Any = None) -> Any:
     is_hard = hardness is not None and np.size(hardness) > 0 and bool(np.all(hardness))
+    if np.ndim(fill_value) == 1:
+        fill_value = next(iter(fill_value), None)
     made = np.ma.masked_array(data, mask, fill_value=fill_value, hard_mask=is_hard)
     return made if made.ndim > 0 else made[()]
+
+
+def _fill_array(x: MaskedArray) -> Array:
+    """Return a vector with the fill value, which is empty for the default."""
+    return asarray(np.array([] if x._fill is None else [x._fill], x.dtype))
 
 
 def _spread(truths: Any, data: Array) -> Array:
@@ -64,6 +72,8 @@ class _Parts(Backing):
     """The backing of a masked array."""
 
     hardness: Array | None = None
+    fill_source: FillSource | None = None
+    _checked_fill: tuple[Any, Array] | None = None  # with the `_node` for which it was made
     clear_mask: Array | None = None  # a copy of `mask` from when that was known to be all false
 
     def __init__(self, data: Array, mask: Array, fill: Any = None, was_clear: int = 0) -> None:
@@ -91,7 +101,7 @@ class _Parts(Backing):
     def copy(self) -> _Parts:
         made = _Parts(self.data.copy(), self.mask.copy(), self.fill, self.was_clear)
         made.hardness = self.hardness  # which is never changed in place
-        made.clear_mask = self.clear_mask
+        made.clear_mask, made.fill_source = self.clear_mask, self.fill_source
         return made
 
     def cast(self, dtype: Any) -> Array:
@@ -103,7 +113,17 @@ class _Parts(Backing):
     def whole(self, *, as_array: bool = False) -> Deferred:
         # This builds no array: each step of a compute calls it, and would find a new size to count.
         mask = np.ma.nomask if self.hides_nothing else self.mask
-        return Deferred(_computed, self.data, mask, self.fill, self.hardness)
+        fill = self.fill if self.fill_source is None else self.checked_fill()
+        return Deferred(_computed, self.data, mask, fill, self.hardness)
+
+    def checked_fill(self) -> Any:
+        """Return the fill value as an array that a compute corrects, if it can."""
+        if not is_recorded(self.mask) or not self.mask._is_counted:
+            return self.fill
+        if self._checked_fill is None or self._checked_fill[0] != self._node:
+            x = _core.backed(MaskedArray, self.copy())
+            self._checked_fill = self._node, with_fallback(_fill_array(x), _fill_array, (x,))
+        return self._checked_fill[1]
 
 
 def _part(name: str, doc: str) -> Any:
@@ -158,6 +178,7 @@ class MaskedArray(_ARRAY, Masked):  # type: ignore[misc]
     data: Array = _part("data", "The elements, without the mask.")
     mask: Array = _part("mask", "An array that is true where an element is missing.")
     _fill: Any = _part("fill", "The fill value, or None for NumPy's default.")
+    _fill_source: Any = _part("fill_source", "The function from which the fill value is, or None.")
     _hardness: Any = _part("hardness", "An array that is true where the mask is hard, or None.")
     _was_clear: int = _part("was_clear", "0, PRESUMED, DERIVED or CLEAR.")
     _hides_nothing: bool = _part("hides_nothing", "Whether no element can be missing.")
@@ -185,6 +206,12 @@ class MaskedArray(_ARRAY, Masked):  # type: ignore[misc]
         parts = list(map(change, self._backing.arrays))
         made = of_parts(parts, self._fill, self._was_clear)
         made._hides_nothing = self._hides_nothing and not has_mask(parts[0])
+        made._fill_source = self._fill_source
+        return made
+
+    def _with_fill(self, fill: Any, source: FillSource | None) -> MaskedArray:
+        made = of_parts(self._backing.arrays, fill, self._was_clear)
+        made._fill_source = source
         return made
 
     def _confirmed_clear(self, fill_value: Any) -> MaskedArray:
@@ -212,6 +239,7 @@ class MaskedArray(_ARRAY, Masked):  # type: ignore[misc]
     def fill_value(self, value: Any) -> None:
         if isinstance(value, _core.Array) or np.ndim(value) > 0:
             raise ValueError("a fill value must be a scalar")
+        self._fill_source = None
         try:
             self._fill = None if value is None else constant(value, self.dtype)[()]
         except (OverflowError, ValueError) as error:
@@ -232,7 +260,9 @@ class MaskedArray(_ARRAY, Masked):  # type: ignore[misc]
         MaskedArray
             The new array.
         """
-        return _like(data, mask, self._fill, self._was_clear)
+        made = _like(data, mask, self._fill, self._was_clear)
+        made._fill_source = self._fill_source
+        return made
 
     def filled(self, fill_value: Any = None) -> Array:
         """Replace the missing elements by a value.
@@ -247,10 +277,15 @@ class MaskedArray(_ARRAY, Masked):  # type: ignore[misc]
         Array
             An array without a mask.
         """
+        if fill_value is None and self._fill_source == MIXED:
+            raise ValueError("filled: the chunks have different fill values; pass the one to use")
         value = self.fill_value if fill_value is None else fill_value
         if fill_value is not None and np.isscalar(value):
             value = MaskedArray(self.data, False, value).fill_value  # which checks it
         made: Array = internal.where(self.mask, asarray(value).astype(self.dtype), self.data)
+        is_declared = fill_value is None and self._fill_source is not None
+        if is_declared and is_recorded(made) and made._is_counted:
+            return with_fallback(made, MaskedArray.filled, (self,))
         return made
 
     def compressed(self) -> Array:

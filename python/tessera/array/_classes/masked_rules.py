@@ -185,7 +185,7 @@ def _reduced_without_gaps(
 ) -> MaskedArray:
     """Reduce all elements, which is faster than testing a mask for each of them."""
     made = function(x.data, **options)
-    if name.removeprefix("nan") in ("argmin", "argmax", "count_nonzero"):
+    if name.removeprefix("nan") in ("argmin", "argmax"):
         return made  # type: ignore[no-any-return]
     mask = nowhere(made)
     if divides := name.removeprefix("nan") in ("mean", "var", "std"):
@@ -211,7 +211,7 @@ def _reduced(name: str, function: Function, args: Any, options: dict[str, Any]) 
         options.setdefault("initial", np.inf if plain == "min" else lowest)
     is_text = plain in ("any", "all") and x.dtype.kind in "SU"
     made = function(x.data.astype(bool) if is_text else x.data, **options)
-    if plain in ("argmin", "argmax", "count_nonzero"):
+    if plain in ("argmin", "argmax"):
         return internal.maximum(made, 0)
     if may_lack_numbers and made.dtype.kind in "fcmM":
         missing = np.array("NaT", made.dtype) if made.dtype.kind in "mM" else np.nan

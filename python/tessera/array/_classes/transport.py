@@ -19,7 +19,7 @@ from tessera._runtime import sessions
 from tessera._serialize import pickling
 from tessera._util import scoped
 from tessera.array._base.encoded import encoded, stored
-from tessera.array._functions.origins import declared_dtypes, warn_of_other_dtypes
+from tessera.array._functions.origins import declared_dtypes, refuse_other_dtypes
 from tessera.array._ops.convert import from_array
 
 FETCHED_BYTES_MAX = 2**28  # of the arrays that are persisted on a cluster
@@ -79,7 +79,7 @@ def _rebuilt(
     handles = [live_handles[token] for _, token in made if token]
     for handle, dtypes in zip(handles, declared, strict=False):
         if dtypes:
-            warn_of_other_dtypes(handle, dtypes)
+            refuse_other_dtypes(handle, dtypes)
     words = memoryview(zlib.decompress(packed)).cast("q").tolist()
     try:
         raw = _core.routines.expression_read(words, [x for x, _ in made], [tag for _, tag in made])

@@ -79,6 +79,12 @@ def where(condition: Any, x: Any, y: Any) -> Any:
     return encoded(_core.map(_core.ELEMENTWISE["where"][0], holds, *sides), dtype)
 
 
+def _require(x: Any, condition: Any, message: str) -> Any:
+    holds = asarray(condition, bool)
+    holds = holds[..., None] if storage_of(x.dtype)[1] else holds
+    return encoded(make.require(stored(x), holds, message), x.dtype)
+
+
 def _select(conditions: Any, choices: Any, default: Any) -> Any:
     for condition, choice in zip(conditions[::-1], choices[::-1], strict=True):
         default = where(condition, choice, default)
@@ -96,5 +102,6 @@ ROUTINES: dict[str, Callable[..., Any]] = {
     "pad": _pad,
     "pad_values": _pad_values,
     "ravel": lambda x: make.reshape(x, (-1,)),
+    "require": _require,
     "select": _select,
 }

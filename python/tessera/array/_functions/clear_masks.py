@@ -15,7 +15,7 @@ import numpy as np
 from tessera._runtime.errors import UndeclaredMaskError
 from tessera.array._base.chunk_types import is_masked_array
 from tessera.array._base.dtypes import DtypeCheck
-from tessera.array._base.mask_flags import undeclared_mask
+from tessera.array._base.mask_flags import fill_bytes, undeclared_mask
 
 
 class Chunks(enum.Enum):
@@ -31,14 +31,6 @@ class Knowledge(NamedTuple):
 
     chunks: Chunks | None = None
     fill_value: Any = None
-
-
-def _fill_bytes(fill_value: Any, dtype: np.dtype[Any]) -> bytes:
-    if dtype.kind not in "biuf":
-        return b""
-    with np.errstate(all="ignore"):
-        value = np.ma.default_fill_value(dtype) if fill_value is None else fill_value
-        return np.array(value).astype(dtype).tobytes()
 
 
 class MaskCheck(DtypeCheck):
@@ -61,7 +53,7 @@ class MaskCheck(DtypeCheck):
             return None
         error = undeclared_mask(chunk, self.dtype)
         error.is_clear = not chunk.hardmask
-        fills = {_fill_bytes(one, self.dtype) for one in (error.fill_value, self._fill_value)}
+        fills = {fill_bytes(one, self.dtype) for one in (error.fill_value, self._fill_value)}
         if is_assumed and error.is_clear and len(fills) == 1:
             self._chunks = Chunks.MASKED
             return None

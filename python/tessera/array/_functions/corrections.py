@@ -16,11 +16,12 @@ import numpy as np
 
 from tessera._graph.collections import arrays_of
 from tessera._graph.labels import label_of, label_of_call
-from tessera._runtime.errors import UndeclaredError, UndeclaredMaskError
+from tessera._runtime.errors import UndeclaredError, UndeclaredFillError, UndeclaredMaskError
 from tessera.array._base.dtypes import DtypeCheck, can_replace, dtype_of
 from tessera.array._functions.apply import Result
 from tessera.array._functions.clear_masks import Chunks, Knowledge, MaskCheck
 from tessera.array._functions.execution import key_of_function
+from tessera.array._functions.fill_values import FillValues
 from tessera.array._functions.layouts import Step
 from tessera.array._functions.marshal import MaskedType, plain_type
 from tessera.array._functions.origins import Function
@@ -118,6 +119,7 @@ class Corrections:
         self._replaced: set[str] = set()
         self._seen: dict[tuple[str, int], frozenset[np.dtype[Any]]] = {}  # for each result
         self._classes: dict[tuple[str, int], Knowledge] = {}  # for each result
+        self.fill_values = FillValues()
         self._attempts = self._dtype_attempts = self._wrong_assumptions = 0
         self.has_mixed_chunks = False  # some chunks of a corrected result are as declared
 
@@ -126,8 +128,10 @@ class Corrections:
 
     def changes(self, function: Function) -> bool:
         """Whether a function has to be applied again, also because an assumption was dropped."""
-        numbers = range(len(function.results) if self._classes else 0)
-        return function.key in self or any((function.key, one) in self._classes for one in numbers)
+        sources = [(function.key, number) for number in range(len(function.results))]
+        return function.key in self or any(
+            one in self._classes or self.fill_values.version_of(one) is not None for one in sources
+        )
 
     def add(self, function: Function) -> None:
         self._functions[function.key] = function
@@ -174,11 +178,13 @@ class Corrections:
             )
             for number, part in enumerate(first_parts(results))
         ]
-        if not finds_masks:
-            return checks
-        return [
-            MaskCheck(one, self._class_of(function, number)) for number, one in enumerate(checks)
-        ]
+        for number, (kind, _) in enumerate(function.results):
+            if isinstance(kind, MaskedType):
+                source = function.key, number
+                checks[number] = self.fill_values.check_for(source, checks[number], kind.fill_value)
+            elif finds_masks:
+                checks[number] = MaskCheck(checks[number], self._class_of(function, number))
+        return checks
 
     def is_measured(self, function: Function) -> bool:
         return function.key in self._measured
@@ -193,7 +199,8 @@ class Corrections:
         seen = [self._seen.get((step.key, number)) for number in range(len(step.results))]
         dtypes = _kinds(self.results_of(step)), seen, self.has_mixed_chunks
         classes = [self._class_of(step, number) for number in range(len(step.results))]
-        return dtypes, repr(classes), self.is_measured(step), self.is_replaced(step)
+        fills = [self.fill_values.version_of((step.key, i)) for i in range(len(step.results))]
+        return dtypes, repr(classes), fills, self.is_measured(step), self.is_replaced(step)
 
     def _measure(self, functions: Iterable[Function]) -> None:
         self._measured.update(one.key for one in functions if one.in_tasks and not one.instead)
@@ -270,7 +277,9 @@ class Corrections:
             return _kinds(self.results_of(other)) == _kinds(results) and not other.instead
 
         joined = list(filter(is_alike, _joined_with(function, steps, roots)))
-        if function.instead:
+        if isinstance(error, UndeclaredFillError):
+            self.fill_values.correct((function.key, number), error)
+        elif function.instead:
             self._replaced.add(function.key)
         elif is_exhausted and function.in_tasks:
             self._measure(list(filter(is_alike, self._functions.values())))

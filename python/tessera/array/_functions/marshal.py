@@ -17,7 +17,6 @@ from tessera import _core
 from tessera._graph.collections import has_grid, tasks_of
 from tessera._serialize.registry import registered
 from tessera._util import hooks
-from tessera._util.warnings import warn
 from tessera.array._base import mask_flags
 from tessera.array._base.adapt import Masked
 from tessera.array._base.chunk_types import ChunkType, evaluated, is_foreign
@@ -92,29 +91,13 @@ def _unpacked(blocks: Any, form: Form, has_extra_axis: bool) -> Any:
     return mask_flags.chunk_of(block, next(blocks).reshape(block.shape), fill_value)
 
 
-def _check_fill_value(chunk: Any, fill: bytes | None) -> None:
-    """An array has one fill value, which is fixed before its chunks exist."""
-    if chunk is np.ma.masked or chunk._fill_value is None or chunk.dtype.kind not in "iuf":
-        return
-    with np.errstate(over="ignore"):
-        default = np.array(np.ma.default_fill_value(chunk)).astype(chunk.dtype).tobytes()
-        own = np.array(chunk.fill_value).astype(chunk.dtype).tobytes()
-    if own not in (fill, default) and len(own) == len(fill or default):
-        warn(
-            f"a masked chunk has the fill value {chunk.fill_value}, which its array does not use; "
-            "declare it with meta=numpy.ma.array([], fill_value=...)"
-        )
-
-
 def _packed(value: Any, form: Form) -> list[Any]:
-    descr, is_masked, fill = form
+    descr, is_masked, _ = form
     if value is None or is_foreign(value := evaluated(value)):
         return [value] * (1 + bool(is_masked))  # which the task refuses
     value = np.asanyarray(value)
-    if has_masked_elements(value):
-        if not is_masked:
-            return [value]  # which it refuses too
-        _check_fill_value(value, fill)
+    if has_masked_elements(value) and not is_masked:
+        return [value]  # which it refuses too
     data = np.asarray(value)
     if descr is not None:
         data = as_stored(fitted(data, np.lib.format.descr_to_dtype(descr)))

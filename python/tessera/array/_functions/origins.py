@@ -19,6 +19,7 @@ import numpy as np
 from tessera import _core
 from tessera._graph.annotations import annotated_retries
 from tessera._graph.collections import (
+    Masked,
     arrays_of,
     has_grid,
     is_expression,
@@ -34,7 +35,7 @@ from tessera._runtime.dry_run import dry_run
 from tessera._runtime.errors import UndeclaredValueError
 from tessera._serialize.identity import serial_of
 from tessera._serialize.tokens import given_name, key_of, with_name
-from tessera.array._base.dtypes import WarningCheck
+from tessera.array._base.dtypes import StrictCheck
 from tessera.array._base.encoded import with_origin
 from tessera.array._functions.apply import Kernel, Result, bound_arguments
 from tessera.array._functions.layouts import (
@@ -173,6 +174,9 @@ class Function(Step):
         """Make this step the origin of the arrays that `build` has returned."""
         for index, part in enumerate(part for x in made for part in arrays_of(x)):
             _core.replace(part, with_origin(part, Output(self, index)))
+        for number, x in enumerate(made):
+            if isinstance(x, Masked) and x.dtype.kind in "biuf":
+                x._fill_source = self.key, number
         return list(made)
 
 
@@ -190,12 +194,17 @@ def declared(
     return Function(build, kernel, arrays, results, in_tasks).recorded(made)
 
 
+def _unchanging(x: Any) -> Any:
+    """Return a handle that later assignments to `x` do not affect."""
+    return x.copy() if isinstance(x, Masked) else _core.alias(x)
+
+
 class Operation(Step):
     """`replay(*args)`, where no argument is pending. If it `moves`, it only rearranges elements."""
 
     def __init__(self, replay: Callable[..., Any], args: Any, depth: int, moves: bool) -> None:
         self._replay, self.depth, self.moves = replay, depth, moves
-        self._args = changed_arrays(_core.alias, args)
+        self._args = changed_arrays(_unchanging, args)
 
     @property
     def call(self) -> tuple[Any, Any]:
@@ -228,7 +237,7 @@ class Redeclaration(Step):
 
 
 def _depth_after(args: Any) -> int:
-    origins = (x._origin for x in arrays_in(args))
+    origins = (part._origin for x in arrays_in(args) for part in arrays_of(x))
     return 1 + max((origin.step.depth for origin in origins if origin is not None), default=0)
 
 
@@ -250,14 +259,14 @@ def declared_dtypes(x: Any, handles: Sequence[Any]) -> list[list[Any]]:
     return [[one.dtype for one in layouts.get(key) or uncorrectable.get(key, ())] for key in keys]
 
 
-def warn_of_other_dtypes(handle: Any, dtypes: Sequence[Any]) -> None:
-    """Let a function whose results have no origins warn if they do not have these dtypes."""
-    checks = UserList(map(WarningCheck, dtypes))
-    handle.warning_checks = uncorrectable.setdefault(_key_of_handle(handle), checks)
+def refuse_other_dtypes(handle: Any, dtypes: Sequence[Any]) -> None:
+    """Let a function whose results have no origins fail if they do not have these dtypes."""
+    checks = UserList(map(StrictCheck, dtypes))
+    handle.strict_checks = uncorrectable.setdefault(_key_of_handle(handle), checks)
 
 
 def _give_up_corrections(arrays: Sequence[Any]) -> None:
-    """Let the functions behind some arrays warn if they return other dtypes than were declared."""
+    """Let the functions behind some arrays fail if they return other dtypes than were declared."""
     waiting, checks = list(arrays), {}
     while waiting:
         for x in filter(is_recorded, arrays_of(waiting.pop())):
@@ -265,10 +274,10 @@ def _give_up_corrections(arrays: Sequence[Any]) -> None:
                 step.has_unrecorded_readers = True
                 waiting += step.arrays
                 if type(step) is Function:
-                    checks[step.key] = UserList(WarningCheck(one.dtype) for one in step.layouts)
+                    checks[step.key] = UserList(StrictCheck(one.dtype) for one in step.layouts)
     uncorrectable.update(checks.items())
     for handle in filter(None, (one() for one in live_handles.valuerefs())) if checks else ():
-        handle.warning_checks = uncorrectable.get(_key_of_handle(handle))
+        handle.strict_checks = uncorrectable.get(_key_of_handle(handle))
 
 
 def replayable(made: Any, replay: Callable[..., Any], args: Any, *, moves: bool = False) -> Any:

@@ -105,7 +105,8 @@ class Resolver:
             if any(part is None for part in parts):
                 return None
             is_same = all(map(operator.is_, parts, arrays_of(x)))
-            return x if is_same else with_arrays_changed(self._latest, x)
+            made = x if is_same else with_arrays_changed(self._latest, x)
+            return self._corrections.fill_values.applied(made)
         if x._origin is None or (outputs := self._outputs[x._origin.step]) is UNCHANGED:
             return x
         return outputs and outputs[x._origin.number]

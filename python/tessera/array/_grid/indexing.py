@@ -6,6 +6,8 @@ pieces that it consists of: the number of an old chunk, and a key into that chun
 """
 
 import itertools
+import math
+import operator
 import sys
 from collections.abc import Mapping, Sequence
 from functools import partial
@@ -25,8 +27,19 @@ Piece = tuple[int, Any]
 Plan = list[list[Piece]]
 
 
-def _part(key: tuple[Any, ...], chunk: Any) -> Any:
+def _check_size(chunk: Any, declared: tuple[Any, ...]) -> None:
+    """A function may return objects in any shape, but then they have no known indices."""
+    has_objects = isinstance(chunk, np.ndarray) and chunk.dtype.hasobject
+    if has_objects and not is_unknown(declared) and chunk.size != math.prod(declared):
+        raise ValueError(
+            f"x[…]: a function made a chunk of shape {chunk.shape} where {declared} was declared; "
+            "chunks=, drop_axis= and new_axis= describe its result, with NaN for an unknown size"
+        )
+
+
+def _part(key: tuple[Any, ...], chunk: Any, declared: tuple[Any, ...] = (np.nan,)) -> Any:
     """A small view would keep all of its chunk in memory, so it is copied."""
+    _check_size(chunk, declared)
     part = indexed(chunk, key)
     is_view = isinstance(part, np.ndarray) and part.base is not None and all(part.strides)
     return part.copy() if is_view and 2 * part.size <= chunk.size else part
@@ -49,9 +62,9 @@ class _Regrouping:
             source, key = zip(*pieces, strict=True)
             block = self.grid.block(source)
             is_whole = all(type(one) is slice and one == WHOLE for one in key)
-            parts.append(
-                block if is_whole else task(f"part-{self.name}-{index}-{number}", _part, key, block)
-            )
+            shape = tuple(map(operator.getitem, self.grid.chunks, source))
+            name = f"part-{self.name}-{index}-{number}"
+            parts.append(block if is_whole else task(name, _part, key, block, shape))
         return parts[0] if len(parts) == 1 else (joined, tuple(map(len, axes)), *parts)
 
 

@@ -10,10 +10,8 @@ from collections.abc import Mapping
 from itertools import accumulate, pairwise, product
 from typing import TYPE_CHECKING, Any
 
-from tessera import _core
 from tessera._graph.sources import Sources
 from tessera._util import scoped
-from tessera._util.warnings import warn
 from tessera.array._base.record_warnings import is_writing
 from tessera.array._ops.convert import expression_of
 from tessera.array._ops.io.store import store
@@ -25,29 +23,19 @@ if TYPE_CHECKING:
 __all__ = ["to_hdf5"]
 
 
-def _is_source(x: Array) -> bool:
-    """Whether `x` is the direct result of `from_array`."""
-    (packed, _), _ = _core.steps(x, {}, {})
-    words = memoryview(packed).cast("Q")  # each step follows its length and a flag
-    results = _core.function_results(x.session, (x,))
-    return len(words) == words[0] + 2 or any(
-        handle.is_source and one._node == x._node for handle, _, one in results
-    )
-
-
 def _stored_dtype(path: str, x: Array) -> Any:
-    """Return the dtype of `x`, with the labels of its source if that is an enumeration of h5py."""
+    """Return the dtype of `x`, with the labels of an enumeration of h5py that it is made from."""
     dtypes = (getattr(one, "dtype", None) for one in Sources([x]).objects)
     labelled = [one for one in dtypes if "enum" in (getattr(one, "metadata", None) or ())]
-    if x.dtype.metadata or x.dtype not in labelled:
+    alike = [one for one in labelled if one == x.dtype]
+    if x.dtype.metadata or not alike:
         return x.dtype
-    if _is_source(x):
-        return labelled[0]
-    warn(
-        f"to_hdf5: {path!r} is computed from an enumeration, and is stored without its labels; "
-        "to keep them, create the dataset first"
-    )
-    return x.dtype
+    if any(one.metadata != alike[0].metadata for one in alike):
+        raise ValueError(
+            f"to_hdf5: {path!r} is computed from enumerations with different labels; create the "
+            "dataset first, with the dtype that it should have"
+        )
+    return alike[0]
 
 
 def _chunking(x: Array, chunks: Any) -> Any:
