@@ -86,6 +86,7 @@ LAYERS = [
     "messages",
     "worker",
     "celery",
+    "_stored.signatures",
     "mpi",
     "_worker",
     "_compat",

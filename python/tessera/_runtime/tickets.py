@@ -6,6 +6,7 @@ import ast
 import atexit
 import contextlib
 import functools
+import numbers
 import os
 import re
 import sys
@@ -118,6 +119,8 @@ def _may_end_abruptly() -> bool:
 
 def retry_count(max_retries: int | None) -> int:
     """Return the `retries` of a call. None means no limit."""
+    if not isinstance(max_retries, numbers.Integral | None):
+        raise TypeError(f"max_retries must be an integer or None, not {max_retries!r}")
     if max_retries is not None and max_retries < 0:
         raise ValueError(f"max_retries must be at least 0, not {max_retries}")
     return UINT32_MAX if max_retries is None else min(max_retries, UINT32_MAX)

@@ -21,6 +21,7 @@ Examples
 from tessera.celery import exceptions, result, schedules, signals, states
 from tessera.celery._app import Celery, current_app, current_task, shared_task
 from tessera.celery._ids import uuid
+from tessera.celery._signature import from_pickle
 from tessera.celery._task import Task
 from tessera.celery.canvas import (
     Signature,
@@ -44,6 +45,7 @@ __all__ = [
     "current_app",
     "current_task",
     "exceptions",
+    "from_pickle",
     "group",
     "result",
     "schedules",

@@ -111,10 +111,14 @@ class Inspect:
             if there are no workers.
         """
 
+        def number_in_id(row: Any) -> int:
+            number = int(row["id"], 16)
+            return number if "@" in row["name"] else _ids.of_function(number)
+
         def describe(told: Any, name: str, status: Any) -> Any:
             return [
                 {
-                    "id": _ids.text_of(int(row["id"], 16)),
+                    "id": _ids.text_of(number_in_id(row)),
                     "name": row["name"].rsplit("@", 1)[0],
                     "hostname": name,
                     "time_start": time.time() - row["seconds"],

@@ -39,6 +39,14 @@ def number_of(text: str) -> int:
     return int.from_bytes(digest, "little") or 1
 
 
+def of_function(number: int) -> int:
+    """Return the number by which the queue knows a call in the queue FUNCTIONS.
+
+    It differs from the number in the id, so whoever opens that id learns that the result is bare.
+    """
+    return number ^ (2**64 - 1) or number
+
+
 def number_in_hex(text: str) -> int:
     """Return the number in an id as C writes it, or 0 if this is no such id."""
     return int(text, 16) if re.fullmatch("[0-9a-f]{16}", text) else 0

@@ -118,9 +118,11 @@ class AsyncResult:
         if handle is not None and _core.ticket_status(handle) != "TESS_ECLOSED":
             return handle
         if not self._attach(self._followed or self._number) and not self._followed:
-            number = _ids.number_in_hex(self._name)  # second, since a `task_id` may look the same
-            if number and self._attach(number):
-                self._followed, self._may_be_old = number, False
+            # An id in hexadecimal comes last, since a `task_id` may look the same.
+            for number in (_ids.of_function(self._number), _ids.number_in_hex(self._name)):
+                if number and self._attach(number):
+                    self._followed, self._may_be_old = number, False
+                    break
         return self._handle
 
     def _ticket(self) -> tickets.Ticket:
@@ -464,7 +466,8 @@ class AsyncResult:
     def _vacate(self) -> None:
         """Make this id free for a new task, whose result replaces that of an earlier one."""
         deadline = tickets.Deadline(VACATE_SECONDS)
-        while self._attach(self._number):
+        while self._attach(self._number) or self._attach(_ids.of_function(self._number)):
+            self._final = None
             if self._settle() is None or deadline.left() == 0:
                 raise ValueError(f"the task id {self.id!r} belongs to a task that is still in use")
             self.forget()

@@ -270,8 +270,9 @@ def _submit_function(
     if header.pop("is_direct"):
         header.pop("feed_ids", None)
         args = [header["feed"], *args] if "feed" in header else args
-        result = call(app, name, args, kwargs, queue_options(app, header, is_kept), number)
-        result._is_bare = True
+        queued = _ids.of_function(number := number or _ids.new_number())
+        result = call(app, name, args, kwargs, queue_options(app, header, is_kept), queued)
+        result._number, result._followed, result._is_bare = number, queued, True
         return result
     own = {"priority": header.get("priority", 0)}
     for key in header.keys() & {"retrying", "time_limit"}:

@@ -5,6 +5,7 @@ import copy
 from collections.abc import Mapping
 from typing import Any, ClassVar, Self
 
+from tessera._serialize.unpickler import Unpickler
 from tessera.celery import _current, _ids
 from tessera.celery._send import listed
 from tessera.celery.exceptions import NotSupported
@@ -412,6 +413,26 @@ def signature(varies: Any, *args: Any, **kwargs: Any) -> Signature:
     if isinstance(varies, dict):
         return Signature.from_dict(varies, kwargs.get("app"))
     return Signature(varies, *args, **kwargs)
+
+
+def from_pickle(data: bytes) -> Any:
+    """Load a pickle that holds signatures or workflows of the former module `tessera.tasks`.
+
+    Parameters
+    ----------
+    data : bytes
+        A pickle that you trust.
+
+    Returns
+    -------
+    object
+        Its value, with Celery's signatures in place of the old ones.
+
+    Notes
+    -----
+    Celery does not have this function.
+    """
+    return Unpickler(data).load()
 
 
 def maybe_signature(value: Any, app: Any = None, clone: bool = False) -> Any:

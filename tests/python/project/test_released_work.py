@@ -27,6 +27,7 @@ import tessera.array as da
 from daemons import PATIENCE, Daemons, until
 from tessera._serialize.unpickler import Unpickler
 from tessera._stored.names import MODULES, NAMES
+from tessera.celery import Celery, from_pickle
 from tessera.celery._beat import Beat
 from tessera.distributed import Client
 
@@ -141,8 +142,16 @@ def test_the_removed_module_of_tasks_cannot_be_imported() -> None:
         importlib.import_module("tessera.tasks")
     with pytest.raises(ImportError, match="cannot import name 'tasks'"):
         exec("from tessera import tasks")
-    with pytest.raises(ModuleNotFoundError, match=r"tessera\.tasks"):
-        Unpickler(b"ctessera.tasks._canvas\nSignature\n.").load()
+
+
+def test_pickled_signatures_become_those_of_celery():
+    app = Celery("old", task_always_eager=True)
+    app.task(name="offered_tasks.add")(lambda x, y: x + y)
+    app.task(name="total")(lambda values: sum(values))
+    work = from_pickle((STORED / "dc8c3129-signatures.pickle").read_bytes())
+    results = {name: one.delay().get(PATIENCE) for name, one in work.items()}
+    assert results == {"signature": 3, "chain": 10, "group": [0, 2, 4], "chord": 10}
+    assert work["signature"].options == {"priority": 3}
 
 
 def test_every_row_of_the_old_names_leads_somewhere():

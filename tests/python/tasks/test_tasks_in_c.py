@@ -247,10 +247,18 @@ def test_a_future_without_retries_left_raises_the_reason_for_the_retry(
 
 
 @pytest.mark.parametrize(
-    "keywords", [{"a": 1}, {"value": 1}, {"state": "FAILURE", "value": 7}, {"forward": "x"}]
+    "keywords",
+    [
+        {"a": 1},
+        {"value": 1},
+        {"state": "FAILURE", "value": 7},
+        {"forward": "x"},
+        {"state": "HALF", "stops": True, "value": 1},  # an envelope of 0.6.0 had this form
+    ],
 )
-def test_keywords_from_c_are_a_dict_also_by_id(cluster: Daemons, keywords: dict[str, Any]) -> None:
-    sent = app.send_task("last", (), keywords, **IN_C)
+@pytest.mark.parametrize("task_id", [None, "own"])
+def test_keywords_from_c_are_a_dict_also_by_id(cluster, keywords, task_id):
+    sent = app.send_task("last", (), keywords, task_id=task_id, **IN_C)
     for result in (sent, app.AsyncResult(sent.id)):
         assert (get(result), type(get(result)), result.state) == (keywords, dict, "SUCCESS")
 
