@@ -355,10 +355,6 @@ class RandomState(Generator):
         ) -> Array: ...
     else:
         random = Generator.random_sample
-        choice = _with_chunks_at(4, Generator.choice)
-        standard_exponential = _with_chunks_at(1, Generator.standard_exponential)
-        standard_gamma = _with_chunks_at(2, Generator.standard_gamma)
-        standard_normal = _with_chunks_at(1, Generator.standard_normal)
 
 
 def default_rng(seed: Any = None) -> Generator:
@@ -395,6 +391,11 @@ for _kind in RandomState.__mro__[:-1]:
     for _name, _method in list(vars(_kind).items()):
         if _name[0] != "_" and callable(_method):
             setattr(_kind, _name, _calls.with_rule(_general.drawn, _method))
+
+# These take `chunks` at Dask's position. The rule must see it by its name.
+_POSITIONS = {"choice": 4, "standard_exponential": 1, "standard_gamma": 2, "standard_normal": 1}
+for _name, _index in _POSITIONS.items():
+    setattr(RandomState, _name, _with_chunks_at(_index, getattr(Generator, _name)))
 
 # The functions of the module are the methods of one generator.
 _default = RandomState()

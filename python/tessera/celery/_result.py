@@ -466,11 +466,14 @@ class AsyncResult:
     def _vacate(self) -> None:
         """Make this id free for a new task, whose result replaces that of an earlier one."""
         deadline = tickets.Deadline(VACATE_SECONDS)
-        while self._attach(self._number) or self._attach(_ids.of_function(self._number)):
-            self._final = None
-            if self._settle() is None or deadline.left() == 0:
-                raise ValueError(f"the task id {self.id!r} belongs to a task that is still in use")
-            self.forget()
+        for number in (self._number, _ids.of_function(self._number)):
+            while self._attach(number):
+                self._followed = number
+                if self._settle() is None or deadline.left() == 0:
+                    raise ValueError(
+                        f"the task id {self.id!r} belongs to a task that is still in use"
+                    )
+                self.forget()
 
     def as_tuple(self) -> Any:
         """Describe this result as plain data that `result_from_tuple` accepts.

@@ -20,6 +20,7 @@ from numpy.testing import assert_array_equal as same
 from places import Source
 from tessera import delayed
 from tessera._graph import staging
+from tessera._graph.reuse import result_log
 from tessera.diagnostics import ProgressBar
 from tessera.distributed import Client, Event, LocalCluster, Lock, futures_of, get_worker
 
@@ -235,12 +236,13 @@ def test_delayed_calls_take_arrays_and_blocks(either, monkeypatch):
     same(whole, np.flip(data + 1))
 
 
-@pytest.mark.direct
 @pytest.mark.parametrize(
     ("split", "together"), [(lambda x: x.to_delayed(), 1), (lambda x: x.blocks.ravel(), 3)]
 )
 def test_blocks_are_not_all_in_memory_at_once(monkeypatch, split, together):
     monkeypatch.setattr(staging, "BATCH_BYTES", 3 * 32)
+    monkeypatch.setattr(result_log, "SMALL_BYTES", 0)
+    monkeypatch.setattr(result_log, "FIRST_BYTES_MAX", 0)
     source, alive, counts = Source(np.arange(80.0)), [], []
 
     def look(block):
@@ -286,7 +288,7 @@ def test_functions_on_chunks_take_a_lock(client, tmp_path):
         return block
 
     (path := tmp_path / "count").write_text("0")
-    da.ones(8, chunks=1).map_blocks(increment, Lock(), path, dtype=float).compute()
+    da.ones(8, chunks=1).map_blocks(increment, Lock(), path, meta=np.ones(0)).compute()
     assert path.read_text() == "8"
 
 

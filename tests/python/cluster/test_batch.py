@@ -10,6 +10,7 @@ import subprocess
 import sys
 import time
 
+import numpy as np
 import pytest
 import tessera.array as da
 from daemons import PATIENCE, until
@@ -74,7 +75,7 @@ def counted(path):
             file.write("x")
         return block
 
-    return da.ones(40_000, chunks=10_000).map_blocks(mark, dtype=float)
+    return da.ones(40_000, chunks=10_000).map_blocks(mark, meta=np.ones(0))
 
 
 @pytest.mark.direct

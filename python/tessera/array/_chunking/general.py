@@ -126,7 +126,7 @@ def elementwise(call: Call, made: Any) -> Sequence[Axis] | None:
 
 def viewed(call: Call, made: Any) -> Sequence[Axis] | None:
     """The engine chunks a view as Dask does, so the call is repeated on the operand's chunks."""
-    if not call.arrays:
+    if not call.arrays and not any(hasattr(x, "to_dask_array") for x in call.args):
         return inherited(call, made)
     if not call.has_parts:
         return None

@@ -56,7 +56,8 @@ def _conformed(is_strict: bool, value: Any, shape: tuple[Any, ...], dtype: Any) 
 
     Anything else is left to its readers, as in Dask. If `is_strict`, objects have to fit.
     """
-    is_checked = is_strict and not has_fixed_size(dtype) and not is_foreign(value)
+    is_given = value is not None  # or else the function is called for its effects
+    is_checked = is_strict and is_given and not has_fixed_size(dtype) and not is_foreign(value)
     if is_checked and not isinstance(value, np.ndarray):
         value = np.array(value, dtype) if shape or not dtype.hasobject else boxed(value)
     if not isinstance(value, (np.ndarray, np.generic)) or is_foreign(value) or np.isnan(sum(shape)):

@@ -17,7 +17,6 @@ def declared(value, dtype):
     return da.zeros(1).map_blocks(lambda _: np.array([value]), dtype=dtype).compute()[0]
 
 
-@pytest.mark.direct
 @pytest.mark.parametrize(
     ("value", "dtype"),
     [
@@ -40,12 +39,10 @@ def declared(value, dtype):
         ("1", "i8"),
     ],
 )
-def test_a_chunk_that_does_not_fit_its_dtype_is_refused(value, dtype):
-    with pytest.raises(TypeError, match="does not fit the declared"):
-        declared(value, dtype)
+def test_a_chunk_that_does_not_fit_its_dtype_keeps_its_value(value, dtype):
+    assert repr(np.array(declared(value, dtype)).item()) == repr(np.array(value).item())
 
 
-@pytest.mark.direct
 @pytest.mark.parametrize(
     ("value", "dtype"),
     [
@@ -58,8 +55,9 @@ def test_a_chunk_that_does_not_fit_its_dtype_is_refused(value, dtype):
         (2 + 0j, "f8"),
     ],
 )
-def test_a_chunk_that_fits_is_converted(value, dtype):
-    assert declared(value, dtype) == np.array(np.real(value), dtype)
+def test_a_chunk_that_would_fit_keeps_its_dtype(value, dtype):
+    found = declared(value, dtype)
+    assert (found, found.dtype) == (value, np.array(value).dtype)
 
 
 def assigned(x, value):

@@ -67,7 +67,7 @@ def test_nothing_runs_and_the_copy_outlives_the_original():
         state["calls"] += 1
         return block * state["factor"]
 
-    x = da.from_array(DATA, CHUNKS).map_blocks(scaled, dtype=float)
+    x = da.from_array(DATA, CHUNKS).map_blocks(scaled, meta=DATA[:0])
     copy = pickle.loads(pickle.dumps(x))
     assert state["calls"] == 0 and copy.chunks == CHUNKS
     state["factor"] = 3

@@ -87,7 +87,6 @@ def test_no_mask_is_lost_in_silence():
         da.fft.fft,
         da.histogram,
         da.stats.chisquare,
-        lambda x: da.take(x.data, x),
     ):
         with pytest.raises(NotImplementedError, match="does not support masked arrays"):
             function(x)

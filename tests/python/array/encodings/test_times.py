@@ -224,7 +224,6 @@ def test_a_view_and_its_integers_stay_apart(anywhere):
     assert x.name != x.view("i8").name
 
 
-@pytest.mark.direct
 def test_functions_take_and_return_times(anywhere):
     x = lazy(DATES)
     check(da.map_blocks(chosen, da.isnat(x), x[:1], x), np.where(np.isnat(DATES), DATES[:1], DATES))
@@ -232,8 +231,7 @@ def test_functions_take_and_return_times(anywhere):
     ends = np.pad(DATES, ((1, 1), (0, 0)), constant_values=np.datetime64("NaT"))
     check(da.overlap.overlap(x.rechunk({0: -1}), (1, 0), np.datetime64("NaT")), ends)
     check(x.map_overlap(copied, 1, boundary=np.datetime64("NaT")), DATES)
-    with pytest.raises(Exception, match="does not fit the declared datetime64"):
-        x.map_blocks(copied, dtype="M8[D]").compute()
+    np.testing.assert_array_equal(x.map_blocks(copied, dtype="M8[D]").compute(), DATES, strict=True)
 
 
 @pytest.mark.parametrize("zarr_format", [2, 3])

@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: Apache-2.0
-"""In Dask mode, equal calls of a function on chunks are one operation."""
+"""Equal calls of a function on chunks are one operation."""
 
 import gc
 import weakref
@@ -10,7 +10,6 @@ import pytest
 import tessera
 import tessera.array as da
 from numpy.testing import assert_array_equal as same
-from tessera._util import policy
 
 pytestmark = pytest.mark.usefixtures("untranslated")
 
@@ -20,9 +19,7 @@ CALLS = []
 
 
 @pytest.fixture(autouse=True)
-def _merging(monkeypatch):
-    monkeypatch.setattr(policy, "merges_equal_calls", True)
-    monkeypatch.setattr(policy, "widens_dtypes", True)
+def _no_calls_yet():
     CALLS.clear()
 
 
@@ -60,13 +57,6 @@ def test_equal_chains_run_as_often_as_in_dask():
         assert compute(*sums) == tuple(6 * DATA[2:].sum() + np.arange(3))
         counts.append(len(CALLS))
     assert counts == [4, 4]
-
-
-def test_equal_calls_run_separately_by_default(monkeypatch):
-    monkeypatch.setattr(policy, "merges_equal_calls", False)
-    x = da.from_array(DATA, 2)
-    tessera.compute(chain(da, x), chain(da, x))
-    assert len(CALLS) == 8
 
 
 @pytest.mark.parametrize(

@@ -151,7 +151,7 @@ def test_a_function_may_return_a_buffer_that_it_reuses(scheduler, wrap):
         lambda block: np.concatenate([-block, block])[len(block) :],
         lambda block: block[::-1].copy()[::-1],
         lambda block: np.frombuffer(block.tobytes()).reshape(block.shape),
-        lambda block: block.astype("int64"),
+        lambda block: block.astype(">f8"),
     ],
 )
 def test_a_result_in_another_layout_is_copied(function):

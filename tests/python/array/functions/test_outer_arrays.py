@@ -270,7 +270,7 @@ def test_an_error_of_the_inner_compute_is_raised():
 @pytest.mark.direct
 def test_an_array_keeps_its_name_inside_a_function():
     x, names = da.from_array(DATA, CHUNKS).persist() + 1, []
-    da.ones(1).map_blocks(lambda block: names.append(x.name) or block, dtype=float).compute()
+    da.ones(1).map_blocks(lambda block: names.append(x.name) or block, meta=np.ones(0)).compute()
     assert names == [x.name]
 
 

@@ -100,7 +100,9 @@ def test_a_function_may_write_to_its_arguments():
         call.compute()
     assert (log, out.tolist()) == ([0, 1, 2], [1, 2, 3])
     sizes = []
-    da.ones(50, chunks=1).map_blocks(lambda x, to: to.append(1) or x, sizes, dtype=float).compute()
+    da.ones(50, chunks=1).map_blocks(
+        lambda x, to: to.append(1) or x, sizes, meta=np.ones(0)
+    ).compute()
     assert len(sizes) == 50
 
 

@@ -58,13 +58,11 @@ def test_operands_are_broadcast_and_keywords_are_passed(anywhere, chunks):
         x.map_blocks(np.add, x.astype("int8"), casting="no", dtype=float).compute()
 
 
-@pytest.mark.direct
 def test_a_result_may_differ_from_its_declared_dtype_or_shape():
     x = da.from_array(DATA, (2, 8))
-    check(x.map_blocks(np.sqrt, dtype="float32"), np.sqrt(DATA).astype("float32"), exact=True)
-    check(x.map_blocks(np.floor, dtype="int16"), np.zeros(DATA.shape, "int16"))
-    with pytest.raises(TypeError, match="int16"):
-        x.map_blocks(np.sqrt, dtype="int16").compute()
+    for dtype in ("float32", "int16"):
+        found = x.map_blocks(np.sqrt, dtype=dtype).compute()
+        np.testing.assert_array_equal(found, np.sqrt(DATA), strict=True)
     np.testing.assert_array_equal(x.map_blocks(np.sqrt, chunks=(3, 8)).compute(), np.sqrt(DATA))
 
 

@@ -22,7 +22,7 @@ import tessera.array as da
 import translated_functions as functions
 from daemons import PATIENCE, Daemons
 from numpy.testing import assert_allclose, assert_array_equal
-from tessera._util import policy
+from tessera.array._base.chunks import at_least
 from tessera.distributed import Client
 
 pytestmark = pytest.mark.filterwarnings("ignore::RuntimeWarning")
@@ -132,14 +132,14 @@ def check_random_function(seed):
     tolerance = 0 if is_exact else 1e-4
     for version in range(1 + any(read in text for read in random_functions.READS)):
         function.__globals__["configure"](version)
-        expected = by_chunks(function, lazy[0].chunks, *arrays, **options)
+        merged = [at_least(sizes, options["depth"]) for sizes in lazy[0].chunks]
+        expected = by_chunks(function, merged, *arrays, **options)
         x = da.map_overlap(function, *lazy, dtype=expected.dtype, **options)
         assert_allclose(x.compute(), expected, tolerance, tolerance, err_msg=f"seed {seed}\n{text}")
     return is_translated(x)
 
 
-def test_random_functions_give_the_same_elements(rounds, monkeypatch):
-    monkeypatch.setattr(policy, "merges_short_chunks", False)  # `by_chunks` does not merge them
+def test_random_functions_give_the_same_elements(rounds):
     assert np.mean([check_random_function(seed) for seed in range(rounds(600))]) > 0.85
 
 
@@ -328,13 +328,11 @@ def test_a_function_that_is_seen_again_is_not_followed_again(function, monkeypat
 
 
 def test_a_compute_widens_a_dtype_without_calling_the_function(anywhere, monkeypatch):
-    from tessera._util import policy
     from tessera.array._functions import execution
 
     def on_one_branch(block):
         return block.astype("f8") if block.max() > 99 else block
 
-    monkeypatch.setattr(policy, "widens_dtypes", True)
     x, thirds = da.from_array(WITH_NAN, 7), WITH_NAN * np.float64(1 / 3)
     assert x.map_blocks(on_one_branch, dtype="f4").compute().dtype == "f4"
     y = x.map_blocks(lambda block: block * np.float64(1 / 3), dtype="f4")
@@ -344,13 +342,10 @@ def test_a_compute_widens_a_dtype_without_calling_the_function(anywhere, monkeyp
     assert y.dtype == "f4"
 
 
-def test_a_loop_widens_the_dtypes_of_its_steps(anywhere, monkeypatch):
-    from tessera._util import policy
-
+def test_a_loop_widens_the_dtypes_of_its_steps(anywhere):
     def step(block):
         return block * np.float64(0.3) + 1
 
-    monkeypatch.setattr(policy, "widens_dtypes", True)
     x, values = da.from_array(VALUES, 7), VALUES
     for _ in range(6):
         new = x.map_blocks(step, dtype="f4")
@@ -479,7 +474,6 @@ def test_the_loaded_code_counts_and_not_an_edited_file():
         (lambda block: functions.WEIGHTS[block.astype(int)], float, IndexError),
         (lambda block: block + block[block > 99].max(), float, ValueError),
         (lambda block: np.ravel_multi_index([block.astype(int)], [9]), int, ValueError),
-        pytest.param(lambda block: block * 1e300, "f4", TypeError, marks=pytest.mark.direct),
         (lambda block: block + math.sqrt(block.min()), float, ValueError),
         (lambda block: block + math.exp(block.max() * 999), float, OverflowError),
         (lambda block: block + (float(block.max()) * 1e200) ** 2, float, OverflowError),

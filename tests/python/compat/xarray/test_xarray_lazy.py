@@ -13,7 +13,6 @@ import pytest
 import tessera.array  # noqa: F401
 import xarray as xr
 from places import Source
-from tessera._util import policy
 from tessera.distributed import Client
 from xarray.groupers import BinGrouper, TimeResampler, UniqueGrouper
 
@@ -241,7 +240,7 @@ def check(probe, has_order=True):
         found = probe(ds)
     assert [source.count for source in sources] == [0, 0, 0]
     # With Dask's chunks, rolling windows divide the variables of a dataset differently.
-    assert (found.unify_chunks() if policy.shows_dask_chunks else found).chunks
+    assert found.unify_chunks().chunks
     found, expected = found.compute(), probe(weather())
     xr.testing.assert_allclose(found, expected, rtol=1e-7, atol=1e-9, check_dim_order=has_order)
     for name in getattr(expected, "data_vars", [None]):

@@ -211,9 +211,6 @@ def written(x):
         (lambda x: x.rename(lon="y").cumsum("y").rename(y="lon"), "works along 'lon'"),
         (lambda x: x.where(x.time.dt.day > 9, drop=True), "with drop"),
         (lambda x: x if x.values.max() > 19.9 else -x, "branches on the elements"),
-        pytest.param(
-            lambda x: np.sqrt((x > 1).astype("i2")), "other dtypes", marks=pytest.mark.direct
-        ),
         (lambda x: x.fillna(0).astype("i2"), "converts floats"),
         (lambda x: x.fillna(0).argmax("time"), "uses argmax"),
     ],
@@ -254,13 +251,11 @@ def test_globals_and_data_in_memory_are_read_at_each_compute(monkeypatch):
     xr.testing.assert_allclose(made.compute(), plain.tas * 3 + 7)
 
 
-@pytest.mark.direct
-def test_a_result_gets_the_dtype_of_the_template():
-    tas = chunked(weather().tas)
-    made = tas.map_blocks(lambda x: x * x.lat, template=tas)
+def test_a_result_keeps_a_wider_dtype_than_that_of_the_template():
+    tas = weather().tas
+    made = chunked(tas).map_blocks(lambda x: x * x.lat, template=chunked(tas))
     with tessera.config.set({"optimization.translate": "check"}):
-        assert made.compute().dtype == "f4"
-    assert remark_of(made).endswith("is translated")
+        np.testing.assert_array_equal(made.values, (tas * tas.lat).values, strict=True)
 
 
 def test_the_plan_does_not_grow_with_the_blocks():

@@ -9,6 +9,7 @@ import tessera
 import tessera.array as da
 import zarr
 from places import worker_limit
+from tessera._graph.layout.parts import in_parts
 from tessera.distributed import Client
 
 GRID = np.random.default_rng(0).random((800, 400))
@@ -98,19 +99,17 @@ def test_a_loop_is_one_pass_over_memory(loop, kind, chunks):
     np.testing.assert_array_equal(x.compute(), loop(np, GRID))
 
 
-@pytest.mark.direct
 @pytest.mark.parametrize("chunks", [(200, 400), (400, 200), -1])
-def test_a_long_loop_that_pads_keeps_its_chunks_and_has_no_tasks_for_margins(chunks):
+def test_a_long_loop_that_pads_keeps_its_parts_and_has_no_tasks_for_margins(chunks):
     start = da.from_array(GRID, chunks)
     x = relax(da, start + 1, 60)
-    assert x.chunks == start.chunks
+    assert in_parts(x).chunks == start.chunks
     counts = re.findall(r"^%\d+ +fused .*?: (\d+) chunks", x.explain(), re.MULTILINE)
     assert len(counts) > 1
     assert set(counts[:-1]) == {counts[-1]}
     np.testing.assert_array_equal(x.compute(), relax(np, GRID + 1, 60))
 
 
-@pytest.mark.direct
 @pytest.mark.parametrize(
     ("first", "second", "wanted"),
     [
@@ -125,7 +124,7 @@ def test_a_long_loop_that_pads_keeps_its_chunks_and_has_no_tasks_for_margins(chu
 def test_a_result_drops_a_thin_end_chunk_only_for_chunks_of_a_similar_length(first, second, wanted):
     a = np.arange(80)
     x = da.from_array(a, (first,)) - da.from_array(a[::-1], (second,))
-    assert x.chunks == (wanted,)
+    assert in_parts(x).chunks == (wanted,)
     np.testing.assert_array_equal(x.compute(), a - a[::-1])
 
 

@@ -315,7 +315,7 @@ def frompyfunc(func: Any, nin: int, nout: int, *, dtype: Any = None) -> Any:
     nout : int
         Number of results of `func`.
     dtype : dtype or sequence of dtype, optional
-        Dtype of each result. If you omit it, Tessera infers it by calling `func` on ones.
+        Dtype of each result. By default the results are objects.
 
     Returns
     -------
@@ -324,13 +324,13 @@ def frompyfunc(func: Any, nin: int, nout: int, *, dtype: Any = None) -> Any:
 
     Notes
     -----
-    In NumPy and Dask, the results always have the dtype object, and so they have under
-    `python -m tessera` unless you give `dtype`. The results are cast to a dtype that you give. If
-    an inferred one cannot hold a result, the compute raises TypeError.
+    NumPy and Dask do not have the parameter `dtype`.
     """
     signature = "->".join(",".join(["()"] * count) for count in (nin, nout))
-    keeps_objects = all(one is object for one in (dtype if type(dtype) is list else [dtype]))
-    if dtype is not None and not keeps_objects:  # this form can be translated
+    if dtype is None:
+        dtype = object if nout == 1 else [object] * nout
+    if not all(one is object for one in (dtype if type(dtype) is list else [dtype])):
+        # This form can be translated.
         return gufunc(func, signature=signature, vectorize=True, output_dtypes=dtype)
-    on_chunks = partial(_of_each_element, func, nout, keeps_objects)
+    on_chunks = partial(_of_each_element, func, nout, True)
     return gufunc(on_chunks, signature=signature, output_dtypes=dtype)

@@ -126,9 +126,8 @@ def test_arrays_and_delayed_calls_read_each_other():
         (1 / delayed(0)).compute()
 
 
-@pytest.mark.direct
 def test_automatic_chunks_are_made_of_those_before():
-    assert normalize_chunks("auto", (100, 7), 400, "int8", (12, 7)) == ((48, 48, 4), (7,))
+    assert normalize_chunks("auto", (100, 7), 400, "int8", (12, 7)) == ((48, 52), (7,))
     assert normalize_chunks(("80B", 5), (5, 5), dtype=float) == ((2, 2, 1), (5,))
     for shape in (3000, 3000), (1445, 1450), (500, 7, 500, 500):
         assert normalize_chunks("auto", shape, dtype=float) == da.zeros(shape).chunks

@@ -9,6 +9,7 @@ import numpy as np
 import pytest
 import tessera.array as da
 import zarr
+from tessera._graph.layout.parts import build_parts
 from test_zarr import equal, some_key
 
 # Four blocks a map of float32, or two and a short one that begin inside of rows.
@@ -78,14 +79,13 @@ def test_a_part_needs_its_blocks_alone_in_whatever_order(tmp_path):
             x[:, 384, 5].compute()
 
 
-@pytest.mark.direct
 def test_automatic_chunks_are_bands_where_nothing_is_decoded_twice(tmp_path):
     for shape, chunks in ((EVEN, (32, 128, 1024)), (ODD, (8, *ODD))):
         settings = {"dtype": "f4", "compressors": numcodecs.Blosc(), "zarr_format": 2}
         z = zarr.create_array(
             tmp_path, shape=(99, *shape), chunks=(1, *shape), overwrite=True, **settings
         )
-        assert da.from_zarr(z, chunks="auto").chunksize == chunks
+        assert build_parts(da.from_zarr, z, chunks="auto").chunksize == chunks
         # A rechunk takes bands of any map, even if some blocks are decoded twice.
         band = (32, 128, 1024) if shape == EVEN else (31, 169, 777)
         assert f"chunks of {band}" in da.from_zarr(z).rechunk((-1, 8, 8)).explain()

@@ -8,7 +8,6 @@ import numpy as np
 import pytest
 import tessera.array as da
 from grids import DTYPES, GRIDS, check, values, wide
-from tessera._util import policy
 from tessera.array._ops.elementwise import composed
 
 SPECIAL = [0.0, -0.0, np.inf, -np.inf, np.nan, 1.5, -2.5, 5e-324, -1e300, 8.0, -8.0, 0.1]
@@ -17,13 +16,13 @@ NAMES = sorted({*composed.UFUNCS, *OF_TWO, "degrees", "nan_to_num", "sinc"} - {"
 
 
 def compare(name, dtype, operands):
-    """Compares all results of a function with NumPy's; where that computes small integers in small
-    floats and Dask mode is off, in float64."""
+    """Compares all results of a function with NumPy's; where that is no ufunc and computes small
+    integers in small floats, in float64."""
     function = getattr(np, name)
     with warnings.catch_warnings():
         warnings.simplefilter("ignore")
         want = function(*operands)
-        is_exact = policy.overflows_like_numpy and isinstance(function, np.ufunc)
+        is_exact = isinstance(function, np.ufunc)
         if np.asarray(want).dtype.kind == "f" and np.dtype(dtype).kind != "f" and not is_exact:
             want = function(*map(wide, operands))
     got = getattr(da, name)(*(da.from_array(x, chunks=3) for x in operands))
@@ -77,14 +76,14 @@ def test_ldexp_rounds_once_and_takes_any_exponent(dtype):
         check(da.ldexp(x, da.from_array(exponents, 500)), np.ldexp(x, exponents), exact=True)
 
 
-@pytest.mark.direct
-def test_around_is_numpys_and_does_not_overflow():
+def test_around_is_numpys():
     data = np.random.default_rng(3).uniform(0, 120, 50)
     for dtype, decimals in itertools.product((*DTYPES[1:], "complex128"), (-3, -1, 0, 2)):
         x = (data * (1 - 2j) if dtype == "complex128" else data).astype(dtype)
         check(da.around(da.from_array(x, 7), decimals), np.around(x, decimals), exact=True)
-    check(da.around([1e308, 0.0, 1.5], 400), [1e308, 0.0, 1.5], exact=True)
-    check(da.around([1e308, np.inf], -400), [0, np.inf], exact=True)
+    for extremes, decimals in ([1e308, 0.0, 1.5], 400), ([1e308, np.inf], -400):
+        with np.errstate(all="ignore"):
+            check(da.around(extremes, decimals), np.around(extremes, decimals), exact=True)
 
 
 def test_tolerances_and_replacements_are_used():

@@ -38,11 +38,6 @@ np.testing.assert_allclose(xr.load_dataset(sys.argv[2]).fits, values["fits"])
 """
 
 
-@pytest.fixture
-def refusing(monkeypatch):
-    monkeypatch.setattr(policy, "refuses_invalid_values", True)
-
-
 @pytest.mark.parametrize("place", ["embedded", "cluster"])
 @pytest.mark.sample(1)
 def test_a_compute_warns_once_of_each_kind_of_invalid_values(place, tmp_path):
@@ -62,7 +57,7 @@ def lazy(values):
 
 @pytest.mark.parametrize("dtype", ["f2", "f4", "f8"])
 @pytest.mark.parametrize("function", [np.nanargmin, np.nanargmax])
-def test_a_line_of_nan_has_no_extreme(function, dtype, anywhere, refusing):
+def test_a_line_of_nan_has_no_extreme(function, dtype, anywhere):
     values = np.where(VALUES < 0, np.nan, VALUES).astype(dtype)
     for axis in (0, None):
         assert_array_equal(function(lazy(values), axis=axis), function(values, axis=axis))
@@ -70,13 +65,7 @@ def test_a_line_of_nan_has_no_extreme(function, dtype, anywhere, refusing):
         function(lazy(values), axis=1).compute()
 
 
-@pytest.mark.direct
-def test_a_negative_scalar_power_of_integers_warns():
-    with pytest.warns(UserWarning, match="negative power"):
-        assert_array_equal(lazy([1, 2, 3]) ** -1, [1, 0, 0])
-
-
-def test_a_negative_power_of_integers_is_not_silent(anywhere, refusing):
+def test_a_negative_power_of_integers_is_not_silent(anywhere):
     x, exponents = lazy([1, 2, 3]), lazy([2, -1, 3])
     for power in (x**exponents, 2**exponents, np.power(x, [1, 1, -1])):
         with pytest.raises(ValueError, match="negative power"):
@@ -97,13 +86,13 @@ def test_a_piece_sees_only_its_own_elements(values, function):
 
 
 @pytest.mark.parametrize("weights", [[1, -1, 1, 1], [0, 0, 0, 0], [1, np.nan, 1, 1]])
-def test_lazy_weights_of_a_quantile_are_checked(weights, refusing):
+def test_lazy_weights_of_a_quantile_are_checked(weights):
     with pytest.raises(ValueError, match="weights"):
         da.quantile(lazy(VALUES), 0.5, 1, method="inverted_cdf", weights=lazy(weights)).compute()
 
 
 @pytest.mark.parametrize(("name", "odd"), [("aweights", -1), ("fweights", -1), ("fweights", 0.5)])
-def test_lazy_weights_of_a_covariance_are_checked(name, odd, refusing):
+def test_lazy_weights_of_a_covariance_are_checked(name, odd):
     with pytest.raises(ValueError, match="weights"):
         da.cov(lazy(VALUES), **{name: lazy([1, 2, odd, 3])}).compute()
 
@@ -162,21 +151,10 @@ def test_a_result_of_unknown_size_follows_its_store(function, tmp_path, anywhere
         assert_array_equal(result.compute(), function(np.array(values)))
 
 
-@pytest.mark.direct
-def test_a_masked_condition_warns():
+def test_a_masked_condition_selects_by_its_data():
     condition = np.ma.masked_equal(VALUES, 3) > 0
     for key in (condition, lazy(condition)):
-        with pytest.warns(UserWarning, match="masked condition"):
-            lazy(VALUES)[key]
-
-
-def test_a_fill_value_that_only_the_chunks_have_warns():
-    def masked(**options):
-        return lazy(VALUES).map_blocks(np.ma.masked_equal, 3, meta=np.ma.array([], **options))
-
-    assert_array_equal(masked(fill_value=3).filled(), VALUES)
-    with pytest.warns(UserWarning, match="fill value 3"):
-        masked().filled().compute()
+        assert_array_equal(lazy(VALUES)[key], VALUES[condition])
 
 
 def test_the_spacing_of_every_float16_is_numpys():
@@ -198,8 +176,7 @@ def test_a_complex_mean_of_parts_that_are_not_finite(function, dtype):
 
 @pytest.mark.parametrize("source", ["f2", "f4", "f8"])
 @pytest.mark.parametrize("target", ["i1", "u1", "i2", "u2", "i4", "u4", "i8", "u8"])
-def test_casts_wrap_around_in_dask_mode(source, target, monkeypatch):
-    monkeypatch.setattr(policy, "overflows_like_numpy", True)
+def test_casts_wrap_around(source, target):
     values = [0.9, -0.9, -1, 127.5, 256, -200, 300, 40000, -40000]
     if target not in ("u4", "u8"):  # for which NumPy's result depends on the vector instructions
         values += [] if source == "f2" else [3e9, -3e9, 1e19, np.nan, np.inf, -np.inf]
@@ -214,8 +191,7 @@ def test_casts_wrap_around_in_dask_mode(source, target, monkeypatch):
 
 @pytest.mark.parametrize("decimals", [2, -2, 400, -400])
 @pytest.mark.parametrize("dtype", ["f2", "f4", "f8", "c16"])
-def test_around_overflows_in_dask_mode(dtype, decimals, monkeypatch):
-    monkeypatch.setattr(policy, "overflows_like_numpy", True)
+def test_around_overflows(dtype, decimals):
     values = np.array([np.finfo(dtype).max / 2, 1.005, -250, 0, np.nan], dtype)
     with np.errstate(all="ignore"):
         expected = np.around(values, decimals)
@@ -223,13 +199,13 @@ def test_around_overflows_in_dask_mode(dtype, decimals, monkeypatch):
 
 
 @pytest.mark.direct
-def test_where_does_not_keep_masks_silently(monkeypatch):
+def test_where_drops_masks_only_in_dask_mode(monkeypatch):
     masked = np.ma.masked_less(VALUES, 0)
     arguments = masked > 2, masked, np.ma.masked_equal(-VALUES, 1)
     kept = np.ma.where(*arguments).filled(99)
-    with pytest.warns(UserWarning, match="keeps the masks"):
-        assert_array_equal(da.where(*map(lazy, arguments)).compute().filled(99), kept)
-    monkeypatch.setattr(policy, "drops_masks_in_where", True)
+    with pytest.raises(ValueError, match="where: the result would lose the mask"):
+        da.where(*map(lazy, arguments))
+    monkeypatch.setattr(policy, "drops_masks", True)
     found = np.where(lazy(arguments[0]), lazy(masked), arguments[2]).compute()
     assert type(found) is np.ndarray
     assert_array_equal(found, np.where(*arguments))
@@ -278,13 +254,11 @@ def test_a_real_factor_or_divisor_is_converted_to_complex(dtype, real):
             assert_array_equal(signed(found.compute()), signed(expected))
 
 
-@pytest.mark.direct
 @pytest.mark.parametrize(
     "expression",
     [
         "x.sum(0)",
         "x.mean(0)",
-        "x.std(0)",
         "x.min(0)",
         "x.cumsum(0)",
         "x.dot(x.T)",

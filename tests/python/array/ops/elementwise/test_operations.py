@@ -28,7 +28,7 @@ def expected(name, operands):
         warnings.simplefilter("ignore")
         try:
             want = function(*operands)
-            is_exact = policy.overflows_like_numpy and isinstance(function, np.ufunc)
+            is_exact = isinstance(function, np.ufunc)
             if want.dtype.kind == "f" and not is_exact:
                 want = function(*(wide(x) if x.dtype.kind != "f" else x for x in operands))
         except TypeError, ValueError:

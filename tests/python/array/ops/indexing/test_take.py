@@ -5,7 +5,6 @@ import numpy as np
 import pytest
 import tessera.array as da
 from cuts import cases, cut, elements, resized, same, some_axis
-from tessera._util import policy
 
 
 def test_rows_are_taken_by_listed_and_by_computed_indices():
@@ -58,7 +57,7 @@ def test_values_are_inserted_anywhere():
             (int(indices[0]), values.take(0, axis)),
             (slice(1, None, 2), 1),
         ]:
-            dtype = np.result_type(a, np.asarray(added)) if policy.promotes_in_insert else a.dtype
+            dtype = np.result_type(a, np.asarray(added))
             expected = np.insert(a.astype(dtype), obj, added, axis)
             same(da.insert(x, obj, cut(rng, added), axis), expected)
 

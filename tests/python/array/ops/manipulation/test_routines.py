@@ -127,14 +127,13 @@ def test_corners_of_large_triangles(size):
             np.testing.assert_array_equal(got, wanted)
 
 
-@pytest.mark.direct
 def test_a_function_of_scalars_does_not_cut_its_results():
     def halved(value):
         return value / 2 if value > 1 else 0
 
     x = da.arange(5, chunks=2)
-    with pytest.raises(TypeError, match="does not fit the declared int64"):
-        da.frompyfunc(halved, 1, 1)(x).compute()
+    expected = np.frompyfunc(halved, 1, 1)(np.arange(5))
+    np.testing.assert_array_equal(da.frompyfunc(halved, 1, 1)(x).compute(), expected, strict=True)
     assert da.frompyfunc(halved, 1, 1, dtype=float)(x).compute().tolist() == [0, 0, 1, 1.5, 2]
     quotient, rest = da.frompyfunc(divmod, 2, 2)(x[3], 2)
     assert da.compute(quotient, rest) == (1, 1)
