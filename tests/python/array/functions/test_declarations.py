@@ -21,7 +21,7 @@ OF_XARRAY = {
     "coarsen": lambda x: x.coarsen(t=2).mean(),
     "cumsum": lambda x: x.cumsum(),
     "where": lambda x: x.where(x > 2),
-    "rank": lambda x: x.rank("t"),
+    "rank": lambda x: (x.chunk(t=-1) if x.chunks else x).rank("t"),
 }
 REFUSED_FOR_INTEGERS = {
     "groupby": lambda x: x.groupby("t").mean(),
