@@ -197,6 +197,8 @@ def pickler_class() -> Any:
     """Return the base of our picklers. cloudpickle is imported when it is first needed."""
     import cloudpickle
 
+    from tessera._serialize import definitions
+
     class Pickler(cloudpickle.Pickler):  # type: ignore[misc]
         def reducer_override(self, value: Any) -> Any:
             if type(value) is types.CodeType:  # cloudpickle would drop the name of its file
@@ -209,11 +211,16 @@ def pickler_class() -> Any:
                 return secrets.reduced_without_keys(value)
             if (recorded := recording.get()) is not None and id(value) in recorded.reductions:
                 return replayed(recorded.reductions[id(value)][1])
-            if issubclass(type(value), (type, types.FunctionType)):
+            if type(value) is types.FunctionType:
+                return definitions.reduced_function(value, super().reducer_override)
+            if type(value) is functools.partialmethod:
+                return definitions.reduced_partial_method(value)
+            if issubclass(type(value), type):
                 return super().reducer_override(value)
             if (reduce := self.dispatch_table.get(type(value))) is not None:
                 return reduce(value)
-            return _reduced_instance(value, self.proto)
+            made = _reduced_instance(value, self.proto)
+            return definitions.reduced_named(value, made) if isinstance(made, str) else made
 
     return Pickler
 
