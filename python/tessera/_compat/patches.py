@@ -162,13 +162,21 @@ def wraps(
     `**keywords`. Nothing is replaced if `when` is false.
     """
 
+    def replace(target: str, wrapper: Function) -> None:
+        if releases.has(target):
+            with releases.Reporting(target):
+                _install(target, wrapper, everywhere, reads)
+        elif releases.is_held_up(
+            target
+        ):  # the program gets that error itself, if it needs the module
+            module = target.partition(":")[0]
+            imports.when_imported(module, functools.partial(replace, target, wrapper))
+        else:
+            releases.report(target, f"has no {target}")
+
     def install(wrapper: Function) -> Function:
         for target in targets if when else ():
-            if releases.has(target):
-                with releases.Reporting(target):
-                    _install(target, wrapper, everywhere, reads)
-            else:
-                releases.report(target, f"has no {target}")
+            replace(target, wrapper)
         return wrapper
 
     return install

@@ -8,6 +8,7 @@ import contextlib
 import functools
 import importlib
 import sys
+import traceback
 from typing import Any, NoReturn
 
 from tessera._util import versions
@@ -57,7 +58,7 @@ class Reporting:
     def __enter__(self) -> None:
         _misfits.holds += 1
 
-    def __exit__(self, kind: Any, error: BaseException | None, traceback: Any) -> bool:
+    def __exit__(self, kind: Any, error: BaseException | None, _: Any) -> bool:
         if isinstance(error, Exception):
             report(self._place, f"causes {kind.__name__}: {error}")
         _misfits.holds -= 1
@@ -93,6 +94,20 @@ def has(target: str) -> bool:
     except ImportError:
         return False
     return True
+
+
+def is_held_up(target: str) -> bool:
+    """Whether the module of an object exists, but fails because another package cannot be imported."""
+    module = target.partition(":")[0]
+    library = module.partition(".")[0]
+    try:
+        importlib.import_module(module)
+    except Exception as error:
+        frames = [frame for frame, _ in traceback.walk_tb(error.__traceback__)]
+        loading = (x.f_globals["__name__"] for x in frames if x.f_code.co_name == "<module>")
+        names = [*loading, error.name or library] if isinstance(error, ImportError) else loading
+        return any(name.partition(".")[0] != library for name in names)
+    return False
 
 
 def internal(target: str) -> Any:

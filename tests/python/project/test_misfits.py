@@ -1,8 +1,10 @@
 # SPDX-License-Identifier: Apache-2.0
 """A release that Tessera does not fit gives one warning. Each such change needs its own process."""
 
+import importlib
 import sys
 import types
+import warnings
 
 import pytest
 from other_arrays import warnings_of
@@ -117,3 +119,18 @@ def test_error_of_the_library_is_raised_without_a_second_call(library):
     with pytest.raises(AttributeError, match="absent"):
         library.f(1, 0)
     assert calls == [1]
+
+
+@pytest.mark.parametrize("dependency", ["raise AttributeError('too old')", "import an_absent_one"])
+def test_a_module_with_a_broken_dependency_is_patched_when_it_loads(
+    library, tmp_path, monkeypatch, dependency
+):
+    (tmp_path / "dependency.py").write_text(dependency)
+    (tmp_path / "part.py").write_text("import dependency\ndef total(x, axis): return x + axis")
+    library.__path__ = [str(tmp_path)]
+    monkeypatch.syspath_prepend(tmp_path)
+    with warnings.catch_warnings(action="error"):
+        wraps("library.part:total")(negated)
+    monkeypatch.setitem(sys.modules, "dependency", types.ModuleType("dependency"))
+    importlib.import_module("library.part")
+    assert sys.modules.pop("library.part").total(1, 2) == -3

@@ -87,6 +87,15 @@ def _are_known_equal(usual: Function, /, arr1: Any, arr2: Any) -> Any:
     return arr1 is arr2 or arr1.__dask_tokenize__() == arr2.__dask_tokenize__() or None
 
 
+@wraps("xarray.core.nputils:nanmedian")
+def _nanmedian(usual: Function, /, values: Any, *args: Any, **keywords: Any) -> Any:
+    """In memory, xarray takes numbagg's median if that is installed, which is always float64."""
+    is_narrow = _is_ours(values) and values.dtype in (np.float16, np.float32)
+    if is_narrow and xarray.get_options()["use_numbagg"] and module_available("numbagg"):
+        values = values.astype(np.float64)
+    return usual(values, *args, **keywords)
+
+
 def _loaded(*values: Any) -> tuple[Any, ...]:
     from tessera._compat.xarray.backend import loaded
 

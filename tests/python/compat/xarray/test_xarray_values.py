@@ -296,3 +296,15 @@ def test_a_function_on_blocks_may_turn_the_times_of_its_template_into_durations(
     lazy = times.chunk()
     made = lazy.map_blocks(lambda block: block - block.mean("t"), template=lazy)
     xr.testing.assert_identical(made.compute(), times - times.mean("t"))
+
+
+@pytest.mark.parametrize("uses_numbagg", [True, False])
+def test_a_median_is_float64_where_numbagg_would_compute_it(monkeypatch, uses_numbagg):
+    from tessera._compat.xarray import patches
+
+    monkeypatch.setattr(patches, "module_available", lambda name: True)
+    values = np.array([[1, 1 + 2**-23, np.nan]], "f4")
+    with xr.set_options(use_numbagg=uses_numbagg):
+        found = xr.DataArray(da.from_array(values, 2)).median("dim_1").values
+    expected = np.nanmedian(values.astype("f8" if uses_numbagg else "f4"), 1)
+    np.testing.assert_array_equal(found, expected, strict=True)
