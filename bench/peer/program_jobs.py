@@ -54,7 +54,7 @@ def prepare_numpy(np, program, arrays, numbers):
 def prepare_tessera(xp, program, arrays, numbers):
     def run():
         lazy = (
-            xp.from_array(x, (math.ceil(len(x) / ARRAYS[name][1]), *x.shape[1:]))
+            xp.from_array(x, (math.ceil(len(x) / ARRAYS[name][1]), *x.shape[1:]), copy=False)
             for name, x in arrays.items()
         )
         return with_module(program, xp)(*lazy, *numbers).compute()

@@ -384,6 +384,20 @@ new_node(struct tess_session *session, const struct tess_array *draft, const cha
     return node;
 }
 
+// Makes a new node a part of its session. Returns it, or a failed array.
+static struct tess_array *
+enter(struct tess_array *node)
+{
+    enlist(node);
+    tsi_owner_link(node);
+    node->session->next_id++;
+    if (!tsi_premise_inherit(node)) {
+        tsi_intern_remove(node->session, node);
+        return tsi_node_fail(node->session, TESS_ENOMEM, node->name, "out of memory");
+    }
+    return node;
+}
+
 static struct tess_array *
 make(struct tess_session *session, const struct tess_array *draft, const char *site)
 {
@@ -402,11 +416,7 @@ make(struct tess_session *session, const struct tess_array *draft, const char *s
         }
         return tsi_node_fail(session, TESS_ENOMEM, draft->name, "out of memory");
     }
-    enlist(node);
-    tsi_owner_link(node);
-    tsi_premise_inherit(node);
-    session->next_id++;
-    return node;
+    return enter(node);
 }
 
 struct tess_array *
@@ -441,11 +451,7 @@ tsi_node_make_unique(struct tess_session *session, const struct tess_array *draf
     if (node == NULL) {
         return tsi_node_fail(session, TESS_ENOMEM, draft->name, "out of memory");
     }
-    enlist(node);
-    tsi_owner_link(node);
-    tsi_premise_inherit(node);
-    session->next_id++;
-    return node;
+    return enter(node);
 }
 
 struct tess_array *

@@ -238,7 +238,7 @@ struct tess_array {
     bool winds;
     // It is made of memory, a file or a function, which may give other elements the next time.
     bool may_change : 1;
-    // It is made of such an array that was persisted in another session, and is computed again.
+    // It needs an array whose persisted values stayed in another session, so computing it fails.
     bool repeats_persist : 1;
     // It is a placeholder or is made of one, so only a prepared compute may read its elements.
     bool needs_binding : 1;

@@ -106,7 +106,6 @@ struct tess_session {
 
     bool doubted_buffer; // the warning was given
     bool doubted_stash;  // likewise
-    bool doubted_move;   // likewise, since a persisted array last came without its values
 };
 
 // Prepares `session` for expressions; false when memory is out. The fields of the runtime stay

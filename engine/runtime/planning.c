@@ -5,7 +5,6 @@
 
 #include "engine/runtime/planning.h"
 
-#include "engine/base/log.h"
 #include "engine/base/saturate.h"
 #include "engine/graph/dtypes/half.h"
 #include "engine/graph/lifetime/lent.h"
@@ -251,18 +250,6 @@ find_room(struct tsi_planning *planning, int count)
     planning->cut_bytes_max = planning->purpose == TSI_PURPOSE_DETACH ? 0 : UINT64_MAX;
 }
 
-static void
-warn_of_repeated_persist(struct tess_session *session, const struct tess_array *x)
-{
-    if (x->repeats_persist && !x->kept && !session->doubted_move) {
-        session->doubted_move = true;
-        tsi_log(TSI_LOG_WARNING, "persist: an array is computed again",
-                "%s at %s needs an array that was persisted with another client or session; its "
-                "values differ if its files, memory or functions have changed",
-                x->name, x->site);
-    }
-}
-
 // A single change of a source may be intended. If the memory changes again while the loop goes on,
 // the program is using it as the input of each step.
 static void
@@ -276,14 +263,20 @@ warn_of_overwritten_sources(const struct tsi_cut_sources *sources)
 }
 
 static tess_status
-check_placeholders(const struct tsi_planning *planning, const struct tsi_plan_target *targets,
-                   int count)
+check_targets(const struct tsi_planning *planning, const struct tsi_plan_target *targets, int count)
 {
-    const bool is_unbound =
-        tsi_planning_runs(planning) && planning->purpose != TSI_PURPOSE_PREPARED;
-    for (int i = 0; i < count && is_unbound; i++) {
-        if (targets[i].array->needs_binding) {
+    for (int i = 0; i < count && tsi_planning_runs(planning); i++) {
+        const struct tess_array *x = targets[i].array;
+        if (x->needs_binding && planning->purpose != TSI_PURPOSE_PREPARED) {
             return tsi_error_set(planning->error, TESS_EINVAL, "%s", TSI_LENT_UNBOUND_TEXT);
+        }
+        if (x->repeats_persist) {
+            return tsi_error_set(planning->error, TESS_ELOST,
+                                 "%s at %s needs an array whose persisted values stayed with "
+                                 "another client or session, and computing it again could give "
+                                 "other values; build and persist it again, or store it before "
+                                 "you open or close the client",
+                                 x->name, x->site);
         }
     }
     return TESS_OK;
@@ -300,11 +293,8 @@ tsi_planning_run(struct tsi_planning *planning, const struct tsi_plan_target *ta
     } else if (planning->purpose == TSI_PURPOSE_COMPUTE) {
         planning->purpose = TSI_PURPOSE_PERSIST;
     }
-    if (check_placeholders(planning, targets, count) != TESS_OK) {
+    if (check_targets(planning, targets, count) != TESS_OK) {
         return planning->error->status;
-    }
-    for (int i = 0; i < count && tsi_planning_runs(planning); i++) {
-        warn_of_repeated_persist(session, targets[i].array);
     }
     find_room(planning, count);
     const bool may_cut =
@@ -317,9 +307,9 @@ tsi_planning_run(struct tsi_planning *planning, const struct tsi_plan_target *ta
     if (count + planning->choice.cut_count == 0) {
         return TESS_OK;
     }
-    const tess_status status = plan_targets(planning);
+    tess_status status = plan_targets(planning);
     for (int i = 0; i < count && status == TESS_OK && tsi_planning_runs(planning); i++) {
-        tsi_premise_check(targets[i].array);
+        status = tsi_premise_check(targets[i].array, planning->error);
     }
     if (planning->purpose == TSI_PURPOSE_COMPUTE && status == TESS_OK) {
         const struct tsi_cut_choice *choice = &planning->choice;

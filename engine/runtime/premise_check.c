@@ -5,7 +5,6 @@
 
 #include "engine/runtime/premise_check.h"
 
-#include "engine/base/log.h"
 #include "engine/graph/dtypes/half.h"
 #include "engine/graph/lifetime/intern.h"
 #include "engine/graph/premise.h"
@@ -33,18 +32,27 @@ digest_of(struct tsi_stamp *stamp)
     return tsi_stamp_digest(&stamp, 1, &is_doubtful);
 }
 
-void
-tsi_premise_check(const struct tess_array *x)
+tess_status
+tsi_premise_check(const struct tess_array *x, struct tsi_error *error)
 {
     for (int i = 0; x->premises != NULL && i < x->premises->count; i++) {
         const struct tsi_premise *premise = &x->premises->items[i];
         if (is_watchable(premise->stamp->source) && digest_of(premise->stamp) != premise->digest) {
-            tsi_log(TSI_LOG_WARNING, "a source has changed since a size was found",
-                    "the array made at %s may keep the old size or the old values; build it "
-                    "again, or persist it before the change",
-                    premise->site);
-            return;
+            return tsi_error_set(error, TESS_EINVAL,
+                                 "a source has changed since the size of the array at %s was "
+                                 "found; build that array again, or persist it before the change",
+                                 premise->site);
         }
+    }
+    return TESS_OK;
+}
+
+void
+tess_visit_watched(tess_array *x, void (*visit)(void *context, void *user), void *context)
+{
+    const struct tsi_premises *list = tess_array_status(x) == TESS_OK ? x->premises : nullptr;
+    for (int i = 0; visit != nullptr && list != nullptr && i < list->count; i++) {
+        visit(context, tsi_walk_lender(list->items[i].stamp->source));
     }
 }
 
@@ -101,6 +109,9 @@ add_stamps(struct tess_array *x, const struct tsi_cut_sources *sources)
             const uint64_t digest = digest_of(stamp);
             items[count++] = (struct tsi_premise){stamp, digest, stamp->is_doubtful, x->site};
         }
+    }
+    if (items != NULL) {
+        tsi_premise_sort(items, count);
     }
     const bool has_memory = items != NULL && add_premises(x, items, count);
     tsi_free(items);

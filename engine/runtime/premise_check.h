@@ -5,10 +5,11 @@
 #ifndef TSI_RUNTIME_PREMISE_CHECK_H
 #define TSI_RUNTIME_PREMISE_CHECK_H
 
+#include "engine/base/error.h"
 #include "engine/graph/node.h"
 
-// Warns if a source has changed on whose values `x` was built. Call it after `x` has been planned,
+// Fails if a source has changed on whose values `x` was built. Call it after `x` has been planned,
 // so that it reuses the digests of that plan.
-void tsi_premise_check(const struct tess_array *x);
+tess_status tsi_premise_check(const struct tess_array *x, struct tsi_error *error);
 
 #endif

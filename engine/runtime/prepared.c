@@ -470,13 +470,16 @@ point_to_buffers(const struct tess_prepared *prepared)
     }
 }
 
-// Persisting or releasing an array changes what a plan has to read.
+// Persisting or releasing an array changes what a plan has to read. Only planning checks premises.
 static bool
 is_plan_current(const struct tess_prepared *prepared)
 {
     bool is_current = prepared->plan.program != NULL && !tsi_compute_is_dry() &&
                       prepared->epoch == prepared->session->epoch &&
                       prepared->disabled_passes == prepared->session->disabled_passes;
+    for (int i = 0; i < prepared->count && is_current; i++) {
+        is_current = prepared->results[i].array->premises == nullptr;
+    }
     for (size_t i = 0; i < prepared->leaves.count && is_current; i++) {
         is_current = prepared->leaves.items[i].node->kept == prepared->leaves.items[i].was_kept;
     }

@@ -14,7 +14,7 @@ row = np.full(1_000_000, float(world.rank))
 field = shared_zeros((world.size, row.size)) if world.rank == 0 else None
 world.Gather(row, field)
 if world.rank == 0:
-    print("the mean is", da.from_array(field, chunks=(1, -1)).mean().compute())
+    print("the mean is", da.from_array(field, chunks=(1, -1), copy=False).mean().compute())
     world.Ibarrier().Wait()
 else:
     run(until=world.Ibarrier().Test, nthreads=1)

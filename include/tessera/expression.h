@@ -36,7 +36,7 @@ TESS_API bool tess_array_reads_memory(tess_array *x);
 
 // Declares that the present values of `read` have determined `x`, as they do for tess_unique(). If
 // the memory or the local files behind `read` change, computing `x` or an array that is built from
-// it afterwards writes a warning to standard error. Persisting an array ends this for that array.
+// it afterwards fails with TESS_EINVAL. Persisting an array ends this for that array.
 //
 // Fails with the status of an argument, with TESS_EINVAL if the sessions differ or `read` is an
 // uncounted selection, or with TESS_ENOMEM.
@@ -44,6 +44,19 @@ TESS_API tess_status tess_array_watch_sources(tess_array *x, tess_array *read);
 
 // Whether `x` watches sources, and these have certainly not changed.
 TESS_API bool tess_array_is_current(tess_array *x);
+
+// Calls `visit` for each source that `x` watches. `user` is that of tess_from_memory_with(), or
+// NULL for any other source. `visit` must not use the session.
+TESS_API void tess_visit_watched(tess_array *x, void (*visit)(void *context, void *user),
+                                 void *context);
+
+// Returns a checksum of the elements of `x`, as a scalar of TESS_U64. It tells whether a source
+// that cannot be watched has changed. It also depends on the chunks of `x`, and on the release.
+TESS_API tess_array *tess_checksum(tess_array *x);
+
+// Returns how many rows tess_compress() with these arguments selects in each chunk, as a list of
+// TESS_I64. Unlike the size of a selection, the list is found again by each compute.
+TESS_API tess_array *tess_selection_counts(tess_array *x, tess_array *mask, int axis);
 
 // Calls `visit` once for each step that computing `x` would take, starting with the last. `words`
 // contains the id of the step, the number of its operands, their ids, and then a description. A
@@ -135,7 +148,7 @@ typedef tess_status tess_expand(void *user, tess_array *result, tess_array **exp
 TESS_API void tess_session_expand(tess_session *session, tess_expand *expand, void *user);
 
 // Calls `visit` for the functions behind the cuts that `x` reads. Those do not run again, so a
-// binding can use this to warn that their variables have changed.
+// binding can use this to notice that their variables have changed.
 //
 // A function takes part if it is tied to a contiguous vector of eight TESS_U8 from
 // tess_from_memory_with(), which holds a nonzero uint64_t: its version. `visit` gets the `user` of

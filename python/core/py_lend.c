@@ -149,7 +149,7 @@ add_lender(void *context, void *user)
         found->objects = more;
         found->capacity = capacity;
     }
-    found->objects[found->count++] = Py_NewRef(tsi_py_lender(user));
+    found->objects[found->count++] = Py_NewRef(user != NULL ? tsi_py_lender(user) : Py_None);
 }
 
 tess_array **
@@ -439,7 +439,24 @@ watch_sources(PyObject *, PyObject *args)
     return status == TESS_ENOMEM ? PyErr_NoMemory() : Py_NewRef(Py_None);
 }
 
+static PyObject *
+watched(PyObject *, PyObject *handle)
+{
+    struct tsi_py_array *x = nullptr;
+    struct lenders found = {0};
+    struct tsi_py_session *home =
+        tsi_py_bare_handle(handle, &x) ? tsi_py_join_unsettled(&x, 1) : nullptr;
+    if (home == nullptr) {
+        return nullptr;
+    }
+    tess_visit_watched(tsi_py_joined(x), add_lender, &found);
+    tsi_py_leave(home);
+    return list_of(&found, !found.has_failed || PyErr_NoMemory() != nullptr);
+}
+
 PyMethodDef tsi_py_lend_methods[] = {
+    {"watched", watched, METH_O,
+     "watched(x, /)\n--\n\nThe lender of each source that `x` watches, or None if it has none."},
     {"is_cached", is_cached, METH_O,
      "is_cached(x, /)\n--\n\nWhether a loop has kept the chunks of an expression."},
     {"cut_functions", cut_functions, METH_VARARGS,
@@ -452,7 +469,7 @@ PyMethodDef tsi_py_lend_methods[] = {
     {"is_current", is_current, METH_O,
      "is_current(x, /)\n--\n\nWhether `x` watches sources, and these have not changed."},
     {"watch_sources", watch_sources, METH_VARARGS,
-     "watch_sources(x, read, /)\n--\n\nLet computes of `x` warn if a source of `read` changes."},
+     "watch_sources(x, read, /)\n--\n\nLet computes of `x` fail if a source of `read` changes."},
     {"lenders", lenders, METH_VARARGS,
      "lenders(session, arrays, /)\n--\n\nThe objects whose memory a compute of the arrays reads."},
     {"steps", steps, METH_VARARGS,

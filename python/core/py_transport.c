@@ -73,7 +73,11 @@ write_expression(PyObject *, PyObject *handle)
     Py_INCREF((PyObject *)home);
     tsi_py_leave(home);
     PyObject *list = list_of(home, &found);
-    PyObject *both = status != TESS_OK ? tsi_py_raise(status, "the expression cannot be written")
+    const char *why = status == TESS_ELOST
+                          ? "the array needs persisted values that stayed with another client or "
+                            "session; build and persist it again"
+                          : "the expression cannot be written";
+    PyObject *both = status != TESS_OK ? tsi_py_raise(status, why)
                      : found.words == NULL || found.sources == NULL
                          ? PyErr_NoMemory()
                          : Py_BuildValue("y#O", found.words, (Py_ssize_t)found.bytes, list);

@@ -91,8 +91,8 @@ def run(
 def shared_zeros(shape: int | tuple[int, ...], dtype: Any = float) -> Any:
     """Create a NumPy array of zeros in memory that local workers can read directly.
 
-    If you pass the array to `from_array`, workers on this host read it without a copy. A forked
-    child process must not access it.
+    If you pass the array to `from_array` with `copy=False`, workers on this host read it without a
+    copy. A forked child process must not access it.
 
     Parameters
     ----------

@@ -312,9 +312,11 @@ Test(api_loops, an_array_watches_the_sources_that_have_determined_it)
     tess_array_free(x);
     tess_array_free(distinct);
     cr_assert(tess_array_is_current(twice));
+    cr_assert_eq(sum_of(twice), 10);
     memory[1] = 7;
     cr_assert(!tess_array_is_current(twice));
-    cr_assert_eq(sum_of(twice), 10);
+    int64_t sum = 0;
+    cr_assert_eq(try_sum(twice, &sum), TESS_EINVAL);
     cr_assert_neq(tess_array_watch_sources(twice, NULL), TESS_OK);
     cr_assert(!tess_array_is_current(NULL) && !tess_array_reads_memory(NULL));
     tess_session_close(s);

@@ -4,8 +4,9 @@
 // expression may be a chain of any length, so there is no recursion.
 //
 // A persisted array is copied by value where its expression is forgotten or may give other values.
-// So is a cut with a long history. Other cuts, and some calls that were planned for the embedded
-// session, are replaced by substitutes.
+// If it is too large for that, computing its copy fails. A cut with a long history is copied by
+// value too. Other cuts, and some calls that were planned for the embedded session, are replaced by
+// substitutes.
 
 #include <string.h>
 
@@ -19,10 +20,14 @@
 #include "engine/graph/lifetime/owner.h"
 #include "engine/graph/loops/history.h"
 #include "engine/graph/node.h"
+#include "engine/graph/premise.h"
 #include "engine/graph/session.h"
 #include "tessera/expression.h"
 
 #define VALUES_BYTES_MAX ((size_t)256 << 20)
+
+// Closing a client moves all of its arrays, and most are never used again.
+#define FETCHED_BYTES_MAX ((size_t)16 << 20)
 
 struct copying {
     struct tess_session *session;
@@ -30,6 +35,7 @@ struct copying {
     bool only_reads;            // the session of the original
     bool is_forgotten;          // a part of the expression is
     struct tsi_map copies;      // node → its copy
+    struct tsi_map varying;     // has the copies that may give other values in another compute
     struct tsi_map substitutes; // node → its place in `held`
     TSI_VEC(struct tess_array *) held;
     TSI_VEC(struct tess_array *) waiting;
@@ -131,22 +137,25 @@ copy_node(const struct copying *copying, const struct tess_array *node)
         draft.memory.lease->release(draft.memory.lease->user);
         tsi_free(draft.memory.lease);
     }
-    if (copy->status == TESS_OK && (node->kept ? node->may_change : node->repeats_persist)) {
-        copy->repeats_persist = true;
-        session->doubted_move = false;
-    }
     return copy;
 }
 
-// Closing a client moves all of its arrays, so a cluster is asked only if there is no other way.
+static bool
+can_read(const struct copying *copying, const struct tess_array *node, size_t bytes_max)
+{
+    return !copying->only_reads && node->session->read_kept != NULL &&
+           tess_array_bytes(node) <= bytes_max &&
+           (node->kind == TSI_NODE_CUT ||
+            (node->kept && tsi_dtype_is_real((int)node->dtype) && node->kind != TSI_NODE_ATTACHED));
+}
+
+// A cluster is asked only if there is no other way.
 static bool
 moves_by_value(const struct copying *copying, const struct tess_array *node)
 {
     const bool is_persisted =
-        node->kept && tsi_dtype_is_real((int)node->dtype) && node->kind != TSI_NODE_ATTACHED &&
-        (copying->is_forgotten || (node->may_change && node->session->is_local));
-    return !copying->only_reads && node->session->read_kept != NULL &&
-           tess_array_bytes(node) <= VALUES_BYTES_MAX &&
+        node->kept && (copying->is_forgotten || (node->may_change && node->session->is_local));
+    return can_read(copying, node, VALUES_BYTES_MAX) &&
            (is_persisted || (node->kind == TSI_NODE_CUT && !tsi_history_is_short(node)));
 }
 
@@ -223,16 +232,90 @@ find_substitute(struct copying *copying, struct tess_array *node, bool *in_memor
 
 static struct tess_array *copy_all(struct copying *copying, struct tess_array *x);
 
+// Copies another expression in the middle of a traversal.
+static struct tess_array *
+copy_beside(struct copying *outer, struct tess_array *x)
+{
+    struct copying inner = *outer;
+    memset(&inner.waiting, 0, sizeof inner.waiting);
+    struct tess_array *copy = copy_all(&inner, x);
+    tsi_vec_fini(&inner.waiting);
+    outer->copies = inner.copies;
+    outer->varying = inner.varying;
+    outer->substitutes = inner.substitutes;
+    outer->held = inner.held;
+    return copy;
+}
+
 static struct tess_array *
 copy_input(void *context, const struct tsi_history_input *input, const struct tess_array *)
 {
-    struct copying *outer = context;
-    struct copying inner = *outer;
-    memset(&inner.waiting, 0, sizeof inner.waiting);
-    struct tess_array *copy = copy_all(&inner, input->node);
-    tsi_vec_fini(&inner.waiting);
-    outer->copies = inner.copies;
-    return copy;
+    return copy_beside(context, input->node);
+}
+
+static bool
+is_varying(const struct copying *copying, const struct tess_array *copy)
+{
+    bool is = tsi_premise_may_vary(copy);
+    for (int i = 0; i < copy->operand_count && !is; i++) {
+        is = tsi_map_get(&copying->varying, copy->operand[i]->id) != nullptr;
+    }
+    return is;
+}
+
+// Returns an alias of `copy` that cannot be computed. Equal expressions are not affected.
+static struct tess_array *
+without_values(struct tess_array *copy)
+{
+    tess_site_enter(copy->site);
+    struct tess_array *alias = tsi_node_alias(copy);
+    tess_site_leave(NULL);
+    if (alias->status == TESS_OK) {
+        alias->repeats_persist = true;
+    }
+    return alias;
+}
+
+static bool
+copy_premises(struct copying *copying, const struct tess_array *node, struct tess_array *copy)
+{
+    bool has_memory = true;
+    for (int i = 0; node->premises != nullptr && i < node->premises->count && has_memory; i++) {
+        const struct tsi_premise *premise = &node->premises->items[i];
+        if (!premise->stamp->source->kept &&
+            (node->kind == TSI_NODE_CUT || !tsi_premise_is_inherited(node, premise))) {
+            struct tess_array *source = copy_beside(copying, premise->stamp->source);
+            has_memory = source->status == TESS_OK &&
+                         (source == copy || tsi_premise_add_copy(copy, premise, source));
+        }
+    }
+    return has_memory;
+}
+
+// Gives `copy` what is remembered of `node`. Returns the array that stands for `node` from now on.
+static struct tess_array *
+finish_copy(struct copying *copying, struct tess_array *node, struct tess_array *copy)
+{
+    if (copy->status != TESS_OK) {
+        return copy;
+    }
+    const bool varies = is_varying(copying, copy);
+    const bool is_lost = node->kept && varies && tsi_dtype_is_real((int)node->dtype);
+    struct tess_array *values = is_lost && !node->repeats_persist && !node->session->is_local &&
+                                        can_read(copying, node, FETCHED_BYTES_MAX)
+                                    ? copy_values(copying, node)
+                                    : nullptr;
+    if (values != nullptr) {
+        return values;
+    }
+    if (is_lost || (node->repeats_persist && !copy->repeats_persist)) {
+        copy = without_values(copy);
+    }
+    const bool has_memory =
+        copy->status != TESS_OK || ((!varies || tsi_map_put(&copying->varying, copy->id, 1)) &&
+                                    copy_premises(copying, node, copy));
+    return has_memory ? copy
+                      : tsi_node_fail(copying->session, TESS_ENOMEM, "copy_to", "out of memory");
 }
 
 // The copy of a node whose operands are not copied; NULL if they are.
@@ -271,7 +354,7 @@ copy_all(struct copying *copying, struct tess_array *x)
             if (copy == NULL && !is_ready(copying, node, &in_memory)) {
                 continue;
             }
-            copy = copy != NULL ? copy : copy_node(copying, node);
+            copy = finish_copy(copying, node, copy != NULL ? copy : copy_node(copying, node));
             in_memory =
                 tsi_map_put(&copying->copies, (uint64_t)(uintptr_t)node, (uint64_t)(uintptr_t)copy);
         }
@@ -325,6 +408,7 @@ copy_expression(struct copying *copying, struct tess_array *x, tess_array *const
         }
         tsi_vec_fini(&copying->held);
         tsi_map_fini(&copying->substitutes);
+        tsi_map_fini(&copying->varying);
         tsi_map_fini(&copying->copies);
         tsi_vec_fini(&copying->waiting);
     }

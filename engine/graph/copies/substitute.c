@@ -12,6 +12,7 @@
 #include "engine/graph/lifetime/intern.h"
 #include "engine/graph/lifetime/owner.h"
 #include "engine/graph/order.h"
+#include "engine/graph/premise.h"
 #include "engine/graph/walk.h"
 #include "tessera/expression.h"
 
@@ -98,7 +99,9 @@ rebuild(struct tsi_map *substitutes, struct tess_array *node)
     if (made->status == TESS_OK && made->kind == TSI_NODE_SELECTION) {
         tsi_intern_remove(made->session, made); // as in tsi_selection_of()
     }
-    return note(substitutes, node, made);
+    const struct tsi_premises *premises = made->status == TESS_OK ? node->premises : nullptr;
+    return (premises == nullptr || tsi_premise_add(made, premises->items, premises->count)) &&
+           note(substitutes, node, made);
 }
 
 static bool

@@ -156,6 +156,9 @@ write_all(struct writer *out, struct tess_array *x)
         if (node->kind == TSI_NODE_SELECTION) {
             return TESS_EINVAL;
         }
+        if (node->repeats_persist) {
+            return TESS_ELOST;
+        }
         if (number_of(out, node) != NULL) {
             out->waiting.count--;
             continue;

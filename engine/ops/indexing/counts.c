@@ -8,9 +8,26 @@
 #include <string.h>
 
 #include "engine/graph/calls/call_words.h"
+#include "engine/graph/premise.h"
 #include "engine/graph/session.h"
+#include "engine/graph/walk.h"
 #include "engine/runtime/compute.h"
 #include "engine/runtime/stamp_digest.h"
+
+static void
+note_varying(void *found, const tess_array *node)
+{
+    *(bool *)found = *(bool *)found || tsi_premise_may_vary(node);
+}
+
+// A dry run cannot check whether an earlier count still holds, so its caller must count instead.
+static bool
+may_share(tess_array *list)
+{
+    bool varies = false;
+    return !tsi_compute_is_dry() || !list->may_change ||
+           (tsi_walk_nodes(&list, 1, note_varying, &varies) && !varies);
+}
 
 // What `list` was counted to for an array that is still there; NULL if there is none. If the source
 // of the list may change, only a count that is newer than `selection` will do.
@@ -51,11 +68,16 @@ accept_count(struct tsi_builder *builder, tess_array *list, const int64_t *sizes
     return tsi_builder_chunks(builder, sizes, list->grid.axis[0].count);
 }
 
+tess_array *
+tsi_counts_of_chunks(tess_array *list)
+{
+    return tsi_step_map((struct tsi_step){TSI_RUN(count_spread, 0)}, list);
+}
+
 static struct tsi_axis
 compute_rows(struct tsi_builder *builder, tess_array *list)
 {
-    tess_array *counts = tsi_step_map((struct tsi_step){TSI_RUN(count_spread, 0)}, list);
-    return accept_count(builder, list, tsi_builder_compute(builder, counts));
+    return accept_count(builder, list, tsi_builder_compute(builder, tsi_counts_of_chunks(list)));
 }
 
 // The cached cut that `list` is a view or a reshape of; NULL if there is none.
@@ -120,6 +142,7 @@ tsi_counts_find(struct tsi_builder *builder, tess_array *list, const tess_array 
         return count_mask(builder, list);
     }
     const struct tsi_axis *known = find_counted(builder, list, selection);
+    known = known != NULL && may_share(list) ? known : NULL;
     iterations->pauses++;
     const struct tsi_axis rows = known != NULL ? *known : recount_mask(builder, list);
     iterations->pauses--;

@@ -279,18 +279,38 @@ tess_array *(tess_compress)(tess_array *x, tess_array *mask, int axis)
                            ok ? tsi_selection_of(x, tess_cast(mask, TESS_BOOL), how) : NULL);
 }
 
+// Stores `x` with the axes of the mask merged in `*line`, and returns the mask in its chunks.
+static tess_array *
+line_up(struct tsi_builder *builder, tess_array *x, tess_array *mask, int axis, tess_array **line)
+{
+    *line = tsi_reshape_merge(builder, x, axis, mask->grid.ndim);
+    return tsi_builder_ok(builder, *line)
+               ? tsi_array_rechunk_axis(builder, tess_ravel(mask), 0, (*line)->grid.axis[axis])
+               : builder->failed;
+}
+
+tess_array *
+tess_selection_counts(tess_array *x, tess_array *mask, int axis)
+{
+    struct tsi_builder builder;
+    if (!tsi_builder_begin(&builder, (tess_array *[]){x, mask}, 2, "selection_counts") ||
+        !check_mask(&builder, x, mask, &axis)) {
+        return tsi_builder_end(&builder, nullptr);
+    }
+    tess_array *line = nullptr;
+    tess_array *list = line_up(&builder, x, tess_cast(mask, TESS_BOOL), axis, &line);
+    return tsi_builder_end(&builder,
+                           tsi_builder_ok(&builder, list) ? tsi_counts_of_chunks(list) : nullptr);
+}
+
 // A value for each place: they are dealt out by what each chunk was counted to. `part` is the
 // selection that they replace.
 static tess_array *
 assign_each(struct tsi_builder *builder, tess_array *x, const tess_array *part, tess_array *values)
 {
-    tess_array *mask = part->operand[1];
     const int axis = part->selection.axis;
-    tess_array *line = tsi_reshape_merge(builder, x, axis, mask->grid.ndim);
-    if (!tsi_builder_ok(builder, line)) {
-        return builder->failed;
-    }
-    tess_array *list = tsi_array_rechunk_axis(builder, tess_ravel(mask), 0, line->grid.axis[axis]);
+    tess_array *line = nullptr;
+    tess_array *list = line_up(builder, x, part->operand[1], axis, &line);
     if (!tsi_builder_ok(builder, list)) {
         return builder->failed;
     }

@@ -103,12 +103,26 @@ examine_source(struct search *search, struct tess_array *node)
     return is_noted ? status : tsi_entry_no_memory(error);
 }
 
-static tess_status
-read_source(struct search *search, struct tess_array *node)
+static tess_array *
+checksum_of(struct tess_array *node)
 {
     const struct tsi_grid units = tsi_call_units(&node->grid);
     const struct tsi_step step = {TSI_RUN(checksum_chunks, 0), .grid = &units};
-    tess_array *sum = tess_sum(tsi_step_map(step, node), TESS_AXES_ALL);
+    return tess_sum(tsi_step_map(step, node), TESS_AXES_ALL);
+}
+
+tess_array *
+tess_checksum(tess_array *x)
+{
+    struct tsi_builder builder;
+    const bool ok = tsi_builder_begin(&builder, &x, 1, "checksum");
+    return tsi_builder_end(&builder, ok ? checksum_of(tsi_half_stored(x)) : nullptr);
+}
+
+static tess_status
+read_source(struct search *search, struct tess_array *node)
+{
+    tess_array *sum = checksum_of(node);
     int64_t digest = 0;
     const tess_array *failed = sum->status == TESS_OK ? tsi_array_compute(sum, &digest) : sum;
     if (failed != NULL) {

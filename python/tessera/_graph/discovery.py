@@ -21,6 +21,7 @@ from tessera._graph.inlined import InlinedExpression, inlined
 from tessera._graph.layout.parts import in_parts
 from tessera._graph.nodes import Kind, Node, Request, Template
 from tessera._graph.reuse.memo import Memo
+from tessera._graph.reuse.premises import Premise, expressions_in, premises_of
 from tessera._graph.reuse.result_log import SMALL_BYTES
 from tessera._graph.reuse.taps import Tap
 from tessera._graph.reuse.unread import Unread, shared_readers, unread_inputs
@@ -146,6 +147,8 @@ class Discovery:
         self.arguments: dict[int, dict[int, Node]] = {}  # shared calls, by function and number
         self.chunks: dict[Node, int] = {}  # the numbers of the chunks that wait for nothing
         self.chunk_requests: set[Request] = set()  # those that make chunks for tasks
+        self.checks: list[Node] = []  # of premises; nothing reads their values
+        self._premises: set[Premise] = set()
         self.must_wait = False  # for a step that finds the size of an array
         self._unread = Unread(choices.given.__contains__)
         self._known = how.memo.known if how.memo else {}
@@ -326,11 +329,24 @@ class Discovery:
             else self.with_stand_ins(arrays, token)
         )
 
+    def _confirm_premises(self, arrays: Sequence[Any]) -> None:
+        """The arrays of a check are computed along with the others, so they share their sources."""
+        confirmed = self.how.memo.confirmed if self.how.memo else {}
+        for premise in premises_of(expressions_in(arrays)):
+            if premise not in confirmed:
+                confirmed[premise] = () if premise.is_certain() else premise.confirm(self.how)
+            if premise not in self._premises:
+                self._premises.add(premise)
+                self.checks += map(self._fetch, confirmed[premise])
+
     def _expand_request(self, request: Request) -> None:
         if isinstance(request, Hold):
             request.refresh()
         elif isinstance(request, Tap):
             request.refresh(self._tap_maker)
+        self._confirm_premises(request.arrays)
+        if request.kind is Kind.ROUTINE:  # which is a program of its own
+            request.args = [*request.args, *self.checks]
         arrays = self.visible_arrays(request)
         request.handles, inputs = handles_of(arrays, self.how), list(request.args)
         sources = [x for x in request.handles if x.source or x.token in self.stand_ins]
@@ -353,6 +369,7 @@ class Discovery:
         x = expressions.without_origin(given)
         _core.lenders(self.how.session, (x,))  # which moves it there
         if (key := (x._node, is_copy)) not in self.expressions:
+            self._confirm_premises([x])
             visible = (self.how.memo.bound([x], self.how) if is_copy else self.with_stand_ins([x]))[
                 0
             ]

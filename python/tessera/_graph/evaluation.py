@@ -23,6 +23,7 @@ from tessera._graph.results import Results
 from tessera._graph.retries import Retries, retried
 from tessera._graph.reuse.attempts import attempted, may_recover, warn_of_second_runs
 from tessera._graph.reuse.memo import holding
+from tessera._graph.reuse.premises import are_certain
 from tessera._graph.reuse.sharing import Shared, shared
 from tessera._graph.reuse.stamps import Source, sources_of
 from tessera._graph.scheduling import NOT_QUEUED, Scheduling, run_through, scheduling_of
@@ -369,14 +370,17 @@ def with_corrections(x: Any, run: Callable[[Any, Scheduling], None]) -> None:
     attempted(lambda own: run(real_arrays([x], own)[0], own), [x], scheduling_of({}))
 
 
-def counted_with_corrections(x: Any) -> Any:
-    """Return what a selection stands for, with its sizes, although a declaration is false."""
+def counted_with_corrections(x: Any, count: Callable[[Any, Any], None]) -> Any:
+    """Return what a selection stands for, with its sizes, although a declaration is false.
+
+    `count` gets each real selection, and a function that runs a routine on it.
+    """
 
     def attempt(own: Scheduling) -> Any:
         (real,) = real_arrays([x], own)
         for part in arrays_of(real):
             if not part._is_counted:
-                evaluate_routine([part], partial(_core.routines.settle, part), own)
+                count(part, partial(evaluate_routine, [part], how=own))
         return real
 
     return attempted(attempt, [x], scheduling_of({}), is_lasting=True)
@@ -434,9 +438,8 @@ def _run(
                 and any(node.is_remote for node in work.roots)
                 and choices.avoid_unseen_misfits(work.graph)
             ):
-                return list(
-                    run_through(how, partial(_values, work, queue, keeps_results, submitted))
-                )
+                found = run_through(how, partial(_values, work, queue, keeps_results, submitted))
+                return list(found[: len(found) - len(work.graph.checks)])
 
 
 def evaluate(
@@ -494,6 +497,6 @@ def evaluate_routine(arrays: Sequence[Any], routine: Callable[[], Any], how: Sch
 def kept(session: _core.Session, x: Any) -> int:
     """Persist an array in place for the task queue, and return its token."""
     how = Scheduling(session)
-    if any(handle.source for handle in handles_of([x], how)):
+    if any(handle.source for handle in handles_of([x], how)) or not are_certain([x]):
         _core.replace(x, evaluate((), [x], how)[1][0])
     return _core.keep(session, x)

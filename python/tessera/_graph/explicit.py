@@ -27,7 +27,6 @@ from tessera._runtime.tickets import Promise
 from tessera._serialize.identity import claim_of, combined_key
 from tessera._util import policy
 from tessera._util.nested import SCALARS, leaves
-from tessera._util.warnings import warn
 
 HASHED = re.compile(r"[0-9a-f]{8}(-?[0-9a-f]{4}){3}-?[0-9a-f]{12}$")  # a token or a UUID
 ARRAY_NAME = re.compile("array-[0-9a-f]{32}")
@@ -329,7 +328,7 @@ def _is_as_shown(key: Any, task: Any) -> bool:
     return Lazy.of(task) is not None
 
 
-def _warn_of_replaced_inputs(
+def _refuse_replaced_inputs(
     graph: Mapping[Hashable, Any], converter: _Converter, what: str
 ) -> None:
     """A `Lazy` task computes its own inputs, so another task under such a key would go unnoticed."""
@@ -337,11 +336,10 @@ def _warn_of_replaced_inputs(
     for key in graph.keys() - converter.made.keys() if shown else ():
         name = key[0] if type(key) is tuple and key else key
         if name in shown and not _is_as_shown(key, graph[key]):
-            warn(
-                f"{what}: replacing the task {key!r} has no effect on the arrays and delayed values "
+            raise ValueError(
+                f"{what}: replacing the task {key!r} would have no effect on the arrays and delayed values "
                 "that were computed from it; build them again from the new input"
             )
-            return
 
 
 def delayed_of(graph: Any, keys: Any, *, what: str = "get", is_sent_later: bool = False) -> Any:
@@ -370,7 +368,7 @@ def delayed_of(graph: Any, keys: Any, *, what: str = "get", is_sent_later: bool 
             trail = [*path, one]
             raise RuntimeError(f"{what}: the graph has the cycle {trail[trail.index(one) :]}")
         stack += [key, *reversed(missing)]
-    _warn_of_replaced_inputs(graph, converter, what)
+    _refuse_replaced_inputs(graph, converter, what)
 
     def nested(part: Any) -> Any:
         return [nested(one) for one in part] if type(part) is list else made[part]

@@ -27,7 +27,8 @@ class Handle(bytearray):
     """Stands for a Python function in expressions (array/_functions/execution.py)."""
 
     results: Sequence[Any] = ()  # the dtype and the chunks of each
-    guards: Any = None  # of what the function has read, if the last plan has translated it
+    reads: Any = None  # of its translation, if the last plan has one (reuse/translations.py)
+    translations: Any = None  # of the plan that is running
     remark = ""  # whether the last plan has translated the function, or why not
     strict_checks: Any = None  # which keeps its entry in `uncorrectable` alive
     retries: int | None = None  # of its annotation

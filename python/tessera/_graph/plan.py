@@ -16,6 +16,7 @@ from tessera._graph.collections import is_expression, tasks_of
 from tessera._graph.expressions import (
     choosing_readers,
     handles_of,
+    live_handles,
     needed_chunks,
     uncorrectable,
     with_delayed_calls,
@@ -24,7 +25,9 @@ from tessera._graph.layout.parts import in_parts, with_chunks_of
 from tessera._graph.results import Results
 from tessera._graph.retries import count_for
 from tessera._graph.reuse.attempts import run_with_any_reader
+from tessera._graph.reuse.premises import are_certain
 from tessera._graph.reuse.reach import wait_for_persists_in
+from tessera._graph.reuse.translations import Translations
 from tessera._graph.reuse.unread import shared_readers
 from tessera._graph.reuse.versions import checking_versions, involves_versions
 from tessera._graph.scheduling import (
@@ -44,23 +47,22 @@ from tessera._graph.writes import Write, committed
 from tessera._runtime import accesses, background, memory, read_logs, sessions, settings
 from tessera._runtime import progress as _progress
 from tessera._serialize import pickling
-from tessera._util.warnings import warn
 
 EXPLAIN_TEXT, EXPLAIN_DOT = 0, 1  # of tess_explain_format
 
 
-def function_handles(arrays: Sequence[Any], how: Scheduling) -> list[Any]:
-    """Return the Python functions that the arrays call, if the compute has to know them."""
+def _needs_handles(how: Scheduling) -> bool:
+    """Whether a compute has to attend to the Python functions that it calls."""
     is_watched = uncorrectable or (how.memo is not None and how.memo.log is not None)
-    return (
-        handles_of(arrays, how)
-        if how.limit or how.processes or is_watched or with_delayed_calls or read_logs.active.get()
-        else []
+    return bool(
+        how.limit or how.processes or is_watched or with_delayed_calls or read_logs.active.get()
     )
 
 
 def _needs_staging(arrays: Sequence[Any], how: Scheduling, results: Results | None) -> bool:
-    """Whether the arrays read Python tasks that no staged compute has provided for."""
+    """Whether the arrays have Python tasks or premises that no staged compute has provided for."""
+    if results is None and not are_certain(arrays):
+        return True
     if not with_delayed_calls:
         return False
     handles = handles_of(list(map(_core.alias, arrays)) if how.is_chosen else arrays, how)
@@ -75,26 +77,15 @@ def _needs_staging(arrays: Sequence[Any], how: Scheduling, results: Results | No
     )
 
 
-def _warn_of_repeats(handles: Sequence[Any], results: Results) -> None:
+def _refuse_repeats(handles: Sequence[Any], results: Results) -> None:
     runs: Counter[Any] = Counter()
     for handle in handles:
         runs.update(dict.fromkeys(handle.calls.keys[:-1], handle.task_count))
     if any(count > 1 or key in results.staged for key, count in runs.items()):
-        warn(
-            "compute: without --allow-pickle, each task that reads a delayed call runs that call again; "
-            "pass its computed value if it is expensive or has varying results"
+        raise PermissionError(
+            "compute: without --allow-pickle, each task that reads a delayed call would run that call "
+            "again, and could get another result; pass its computed value, or allow pickle"
         )
-
-
-def _warn_of_changes(handles: Sequence[Any]) -> None:
-    """A function that has run in Python may have changed what a translated one reads."""
-    translated = [one for one in handles if one.guards is not None]
-    for handle in translated if len(translated) < len(handles) else ():
-        if not handle.guards.hold():
-            warn(
-                f"compute: the function {handle.remark}, and has not seen the changes to its globals "
-                "or attributes during the compute; set optimization.translate to False if it needs them"
-            )
 
 
 @contextlib.contextmanager
@@ -106,7 +97,7 @@ def _attached(
     sharing = [handle for handle in handles if len(handle.calls) > 1]
     if sharing and not sessions.is_local(how.session):
         if not pickling.is_open(how.session):
-            _warn_of_repeats(sharing, results)
+            _refuse_repeats(sharing, results)
         sharing = []
     place = how.session if _core.is_called_back() else None
     kernels = {handle.token: accesses.observed(handle.watched_by(how.memo)) for handle in handles}
@@ -136,15 +127,12 @@ def _run_with_functions(
 ) -> Any:
     if how.is_synchronous:
         with _attached(handles, how, thread := CallingThread(), results):
-            made = thread.serve(start)
-    else:
-        gate = limited(how.limit) if how.limit else None
-        if how.processes is not None:
-            gate = functools.partial(sending_to, how.processes)
-        with how.with_processes(), _attached(handles, how, gate, results):
-            made = start(_progress.current())
-    _warn_of_changes(handles)
-    return made
+            return thread.serve(start)
+    gate = limited(how.limit) if how.limit else None
+    if how.processes is not None:
+        gate = functools.partial(sending_to, how.processes)
+    with how.with_processes(), _attached(handles, how, gate, results):
+        return start(_progress.current())
 
 
 def _with_retries(
@@ -183,15 +171,18 @@ def _run(
     accesses.note_compute()
     if background.is_running() and not _core.is_called_back():
         wait_for_persists_in([one.kernel for one in handles_of(arrays, how)])
-    if how.disabled:
-        start = functools.partial(without_passes, how.disabled, how.session, start)
     if how.retries:
         start = _with_retries(start, arrays, how)
-    with checking_versions(arrays, how), _with_chosen_readers(arrays, how):
-        if handles := function_handles(arrays, how):
+    with checking_versions(arrays, how) as may_cut, _with_chosen_readers(arrays, how):
+        if disabled := how.disabled if may_cut else (*how.disabled, "cuts"):
+            start = functools.partial(without_passes, disabled, how.session, start)
+        handles = handles_of(arrays, how) if live_handles else []
+        if handles and _needs_handles(how):
             run = functools.partial(_run_with_functions, start, handles, how, results)
         else:
             run = functools.partial(start, _progress.current())
+        if handles:
+            run = functools.partial(Translations(handles, how).checked, run)
         return run_with_any_reader(run, arrays, how.session, how.memo)
 
 
@@ -286,7 +277,7 @@ def persisted(arrays: Sequence[Any], how: Scheduling, results: Results | None = 
 
         return evaluate((), arrays, how)[1]
     own = tuple([_private(x, how, results) for x in arrays])
-    handles = function_handles(own, how)
+    handles = handles_of(own, how) if _needs_handles(how) else []
     with _sharing_context(own, how):
         made = _run(lambda progress: _core.persist(how.session, own, progress), own, how, results)
     for handle in handles:
@@ -302,7 +293,7 @@ def _direct_session(x: Any) -> _core.Session | None:
     session = default_session()
     # Functions on chunks need help only in loops, with delayed calls, with context variables, and
     # if they could wait for a persist, have to be checked or read many files.
-    if session is None or involves_versions(x, session):
+    if session is None or involves_versions(x, session) or _core.watched(x):
         return None
     are_special = with_delayed_calls or uncorrectable or choosing_readers
     if are_special or contextvars.copy_context() or background.is_running():

@@ -17,7 +17,6 @@ from typing import Any
 import numpy as np
 
 from tessera._util.nested import MAPPINGS, SEQUENCES, parts_of, rebuilt
-from tessera._util.warnings import warn
 
 ARRAY_BYTES_MAX = 2**20  # larger NumPy arrays are passed by reference
 
@@ -125,8 +124,8 @@ class Captured:
         else:
             yield (private := _copied(self.snapshot))
             if not _is_same(private, self.snapshot):
-                warn(
+                raise RuntimeError(
                     f"a function wrote to a copy of its argument, a {type(private).__name__} that "
-                    "was changed after the call was made; delayed(argument, traverse=False) passes "
-                    "the object itself"
+                    "was changed after the call was made, so the write is lost; pass a copy, or pass "
+                    "the object itself with delayed(argument, traverse=False)"
                 )

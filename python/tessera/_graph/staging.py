@@ -286,6 +286,7 @@ def staged(
         graph = Discovery(how, choices, queue.started_calls() if queue else None)
         roots = roots_in(graph)
         graph.complete()
+        roots = [*roots, *graph.checks]
         if graph.must_wait:
             return None
         if choices.remove_unread_inputs(graph):

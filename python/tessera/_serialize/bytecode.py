@@ -13,6 +13,7 @@ from typing import NamedTuple
 GLOBAL_LOADS = ("LOAD_GLOBAL", "LOAD_NAME", "LOAD_FROM_DICT_OR_GLOBALS")
 VARIABLE_OPCODES = frozenset({*dis.haslocal, *dis.hasfree})
 ASSIGNMENTS = ("STORE_GLOBAL", "STORE_DEREF", "STORE_ATTR")
+ITEM_CHANGES = ("STORE_SUBSCR", "STORE_SLICE", "DELETE_SUBSCR", "COPY")  # the last is that of `+=`
 
 
 class Step(NamedTuple):
@@ -40,6 +41,7 @@ class Usage(NamedTuple):
     words: frozenset[str]  # all names and string constants
     texts: frozenset[str]  # the string constants
     assigned: frozenset[str]  # globals, variables of closures and attributes
+    changed: frozenset[str]  # those, and variables that it seems to change in other ways
     imports: tuple[tuple[str, tuple[str, ...]], ...]  # modules as written, with their members
 
 
@@ -84,6 +86,13 @@ def _loads_in(instructions: list[dis.Instruction]) -> Iterator[tuple[str, Path]]
             yield last, _path_at(instructions, position + 1)
 
 
+def _with_changed_items(instructions: list[dis.Instruction]) -> Iterator[str]:
+    """Yield the globals and the variables of closures in statements such as `name[key] = value`."""
+    for load, _, change in zip(instructions, instructions[1:], instructions[2:], strict=False):
+        if load.opname in (*GLOBAL_LOADS, "LOAD_DEREF") and change.opname in ITEM_CHANGES:
+            yield load.argval
+
+
 @functools.lru_cache(1024)
 def usage_of(code: CodeType) -> Usage:
     """Analyze some code. Variables of different scopes that have one name are not told apart."""
@@ -95,12 +104,16 @@ def usage_of(code: CodeType) -> Usage:
         paths[name].append(path)
     texts = frozenset(text for inner in codes for text in _texts_in(inner.co_consts))
     triples = zip(instructions, instructions[1:], instructions[2:], strict=False)
+    words = texts.union(*(inner.co_names for inner in codes))
+    assigned = frozenset(x.argval for x in instructions if x.opname in ASSIGNMENTS)
+    named = texts if words & {"globals", "setattr"} else ()
     return Usage(
         globals=tuple(sorted({x.argval for x in instructions if x.opname in GLOBAL_LOADS})),
         paths=dict(paths),
-        words=texts.union(*(inner.co_names for inner in codes)),
+        words=words,
         texts=texts,
-        assigned=frozenset(x.argval for x in instructions if x.opname in ASSIGNMENTS),
+        assigned=assigned,
+        changed=assigned.union(named, _with_changed_items(instructions)),
         imports=tuple(
             ("." * level.argval + statement.argval, members.argval or ())
             for level, members, statement in triples

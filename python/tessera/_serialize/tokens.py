@@ -409,7 +409,7 @@ def array_name(x: Any) -> str:
     return f"array-{array_token(x)}" if x._backing is None else str(x._backing.name)
 
 
-def with_name(x: Any, name: Any) -> Any:
+def with_name[T](x: T, name: Any) -> T:
     """Let `x.name` be the string that a caller chose, until `x` is changed. Its token stays."""
     if isinstance(name, str) and isinstance(x, _core.Array):
         x._given_name = name, x._node  # type: ignore[attr-defined]

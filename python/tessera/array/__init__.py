@@ -14,8 +14,8 @@ Notes
 -----
 These differences from Dask apply to many functions.
 
-- A NumPy array that you pass as an operand is copied at the call. `from_array` and `asarray` share
-  its memory instead.
+- A NumPy array is copied when it becomes a lazy array. `from_array(x, copy=False)` shares its memory
+  instead.
 - Hints about Dask's task graph, such as `split_every` and `name`, are mostly ignored.
 - Dense arrays have at most 16 axes. Other chunks, such as sparse arrays and Python objects, are
   processed by Python tasks, whose memory is not planned.

@@ -80,8 +80,10 @@ def test_arrays_that_are_persisted_together_survive_with_one_of_them_released(si
 def test_numpy_arrays_may_change_after_persist(site, dtype):
     wanted = (np.arange(60 * 70).reshape(60, 70) % 7).astype(dtype)
     source = np.asfortranarray(wanted)
-    kept = tessera.persist(da.from_array(source, (25, 40)), da.from_array(source[::-2], 30))
-    empty = da.from_array(source[:0], 30).persist()
+    kept = tessera.persist(
+        da.from_array(source, (25, 40), copy=False), da.from_array(source[::-2], 30, copy=False)
+    )
+    empty = da.from_array(source[:0], 30, copy=False).persist()
     source[:] = 0
     site.replace_worker()
     same(kept[0], wanted)
@@ -92,7 +94,7 @@ def test_numpy_arrays_may_change_after_persist(site, dtype):
 def test_without_snapshots_a_loss_is_an_error(site, monkeypatch):
     monkeypatch.setenv("TESSERA_SNAPSHOTS", "0")
     source = np.arange(100_000)
-    kept = da.from_array(source, 30_000).persist()
+    kept = da.from_array(source, 30_000, copy=False).persist()
     same(kept, source)
     source[:] = 0
     site.replace_worker()
@@ -103,7 +105,7 @@ def test_without_snapshots_a_loss_is_an_error(site, monkeypatch):
 def test_a_small_result_of_a_large_array_survives(site):
     source = np.arange(2000 * 1000.0).reshape(2000, 1000)
     wanted = source.sum(axis=0)
-    kept = da.from_array(source, 500).sum(axis=0).persist()
+    kept = da.from_array(source, 500, copy=False).sum(axis=0).persist()
     source[:] = 0
     site.replace_worker()
     same(kept, wanted)

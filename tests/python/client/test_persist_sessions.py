@@ -1,6 +1,8 @@
 # SPDX-License-Identifier: Apache-2.0
 """Persisted arrays keep their values when a client is opened or closed."""
 
+import pickle
+
 import numpy as np
 import pytest
 import tessera.array as da
@@ -34,7 +36,7 @@ def test_values_move_to_a_cluster_and_back(daemons):
     for dtype in dtypes:
         for shape, chunks in shapes:
             source = (np.arange(int(np.prod(shape))) + 1).astype(dtype).reshape(shape)
-            pairs.append((da.from_array(source, chunks).persist(), source.copy()))
+            pairs.append((da.from_array(source, chunks, copy=False).persist(), source.copy()))
             source[...] = 0
     with Client(daemons.file, timeout=PATIENCE):
         for x, wanted in pairs:
@@ -66,10 +68,25 @@ def test_a_client_closes_after_its_scheduler_has_died(daemons):
         x.compute()
 
 
-def test_reading_the_source_of_a_persisted_array_again_warns_once(daemons, capfd):
+def test_an_array_is_computed_again_only_if_that_gives_its_values(daemons):
+    small, large = np.ones(4), np.ones(2**21 + 1)
     with Client(daemons.file, timeout=PATIENCE):
-        constant, read = da.ones(4).persist(), (da.from_array(np.ones(4)) + 1).persist()
-    assert constant.sum().compute() == 4
-    assert "computed again" not in capfd.readouterr().err
-    assert (read.sum().compute(), read.max().compute()) == (8, 2)
-    assert capfd.readouterr().err.count("computed again") == 1
+        copied = (da.from_array(large) + 1).persist()
+        fetched, lost = ((da.from_array(x, copy=False) + 1).persist() for x in (small, large))
+    small[:] = large[:] = 5
+    assert (copied.max().compute(), fetched.max().compute()) == (2, 2)
+    for use in (lost.max().compute, lost.persist, lambda: pickle.dumps(lost)):
+        with pytest.raises(RuntimeError, match="persist it again"):
+            use()
+
+
+def test_a_known_size_is_still_checked_after_a_move(daemons):
+    values = np.array([1, 2, 0, 0])
+    x = da.from_array(values, 2, copy=False)
+    results = [y.compute_chunk_sizes() + 1 for y in (x[x > 0], da.unique(x)[1:])]
+    with Client(daemons.file, timeout=PATIENCE):
+        assert [y.compute().tolist() for y in results] == [[2, 3]] * 2
+    values[-1] = 3
+    for y in results:
+        with pytest.raises(ValueError, match="has changed since"):
+            y.compute()

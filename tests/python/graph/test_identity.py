@@ -119,7 +119,8 @@ def test_pure_calls_on_equal_arrays_run_once(make, log):
 @pytest.mark.parametrize("make", EQUAL_ARRAYS)
 def test_memory_that_is_equal_now_may_differ_at_the_compute(make):
     one, other = VALUES.copy(), VALUES.copy()
-    calls = [tessera.delayed(np.max, pure=True)(make(da.from_array(x, 2))) for x in (one, other)]
+    arrays = [make(da.from_array(x, 2, copy=False)) for x in (one, other)]
+    calls = list(map(tessera.delayed(np.max, pure=True), arrays))
     other *= 4
     first, second = tessera.compute(*calls)
     assert first < second
@@ -133,7 +134,7 @@ def test_a_copy_that_dask_mode_makes_counts_by_its_content():
 
 def test_sizes_of_other_chunks_that_have_changed_are_refused():
     source = Source(np.arange(6))
-    x = da.from_array(source, 3).astype(object)
+    x = da.from_array(source, 3, copy=False).astype(object)
     y = x.map_blocks(lambda block: block[block > 1], chunks=(np.nan,), dtype=object)
     assert y[::-1].compute().tolist() == [5, 4, 3, 2]
     reverse = y[::-1]

@@ -81,7 +81,7 @@ def test_a_loop_may_change_variables_after_it_has_started_a_compute(tmp_path):
     assert found.splitlines() == [str([[k] * 19 for k in range(3)])] * 4
 
 
-def test_without_a_cluster_an_assignment_causes_a_warning():
+def test_without_a_cluster_an_assignment_fails_the_persist():
     go, shift, calls = threading.Event(), 1, 0
 
     def shifted(block):
@@ -90,9 +90,9 @@ def test_without_a_cluster_an_assignment_causes_a_warning():
         calls += 1
         return block + shift
 
-    with tessera.config.set({"persist.wait": False}), pytest.warns(UserWarning) as caught:
+    with tessera.config.set({"persist.wait": False}):
         x = da.zeros(2).map_blocks(shifted, meta=np.ones(0)).persist()
         shift = 2
         go.set()
-        x.compute()
-    assert [str(one.message).split()[0] for one in caught] == ["`shift`"]
+        with pytest.raises(RuntimeError, match="`shift` was assigned"):
+            x.compute()

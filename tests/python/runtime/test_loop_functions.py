@@ -127,7 +127,7 @@ def test_a_loop_does_not_freeze_random_draws():
 
 @pytest.mark.sample(16)
 @pytest.mark.parametrize("kind", KINDS)
-def test_a_change_behind_the_state_of_a_loop_warns(kind, tmp_path):
+def test_a_change_behind_the_state_of_a_loop_raises(kind, tmp_path):
     function, set_gain = scalers(tmp_path)[kind]
     set_gain(2.0)
     state, unrelated = start(), relaxed(start())
@@ -138,7 +138,7 @@ def test_a_change_behind_the_state_of_a_loop_warns(kind, tmp_path):
     set_gain(3.0)
     unrelated.compute()
     for look in (state.compute, later.sum().compute, later.persist):
-        with pytest.warns(UserWarning, match="has changed since the function"):
+        with pytest.raises(RuntimeError, match="has changed since the function"):
             look()
 
 
@@ -149,7 +149,7 @@ def test_a_state_remembers_which_version_of_its_source_it_has_read(tmp_path):
         set_gain(gain)
         states.append(relaxed(source))
     states[1].compute()
-    with pytest.warns(UserWarning, match=r"settings\['gain'\]"):
+    with pytest.raises(RuntimeError, match=r"settings\['gain'\]"):
         states[0].compute()
 
 

@@ -48,7 +48,7 @@ def test_collected_arrays_follow_a_change_of_the_source(probe, anywhere):
         return series
 
     start = np.arange(90 * 80).reshape(90, 80)
-    lazy = da.stack(series_of(da.from_array(start, (50, 30))))
+    lazy = da.stack(series_of(da.from_array(start, (50, 30), copy=False)))
     np.testing.assert_array_equal(lazy.compute(), series_of(start))
 
     start += 5

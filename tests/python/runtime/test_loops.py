@@ -135,7 +135,7 @@ def test_a_function_runs_once_for_each_chunk_and_step():
 
 def test_a_translated_function_is_cut_and_computed_again(anywhere):
     start = np.ones(12)
-    x = da.from_array(start, 5)
+    x = da.from_array(start, 5, copy=False)
     for _ in range(10):
         x = x.map_blocks(lambda block: 2 * block + 1)
         float(x.sum())
@@ -253,7 +253,7 @@ SOURCES = {
 @pytest.mark.parametrize("kind", SOURCES)
 def test_a_change_of_any_element_of_the_source_is_seen(kind, anywhere):
     start = SOURCES[kind]()
-    x = smoothed(da.from_array(start, (170, 200)), 6)
+    x = smoothed(da.from_array(start, (170, 200), copy=False), 6)
     for index in (0, 0), (-1, -1), (len(start) // 2, 3), (len(start) // 2, 3):
         assert cuts(x, "was kept")
         start[index] += 1
@@ -263,7 +263,7 @@ def test_a_change_of_any_element_of_the_source_is_seen(kind, anywhere):
 
 def test_a_system_call_that_writes_to_the_source_is_seen(tmp_path):
     start = np.zeros(200_000, np.int64)
-    x = smoothed(da.from_array(start, 70_000), 6)
+    x = smoothed(da.from_array(start, 70_000, copy=False), 6)
     (tmp_path / "new").write_bytes(np.int64(5).tobytes())
     with open(tmp_path / "new", "rb", buffering=0) as file:
         file.readinto(start[100_000:100_001].data)
@@ -272,16 +272,16 @@ def test_a_system_call_that_writes_to_the_source_is_seen(tmp_path):
 
 def test_loops_on_one_source_do_not_hide_its_change_from_each_other():
     start = np.zeros(200_000, np.int64)
-    x = smoothed(da.from_array(start, 70_000), 6)
+    x = smoothed(da.from_array(start, 70_000, copy=False), 6)
     start[100_000] = 1
-    y = smoothed(da.from_array(start[1000:], 70_000), 6)
+    y = smoothed(da.from_array(start[1000:], 70_000, copy=False), 6)
     same(x, smoothed(start, 6, np))
     same(y, smoothed(start[1000:], 6, np))
 
 
 def test_only_the_part_of_a_source_that_was_read_is_checked():
     start = np.zeros((40, 5000), np.int64)
-    rows, total = da.from_array(start, (7, 5000)), 0
+    rows, total = da.from_array(start, (7, 5000), copy=False), 0
     for i in range(8):
         total = total + 2 * rows[i]
         float(total.sum())
@@ -293,7 +293,7 @@ def test_only_the_part_of_a_source_that_was_read_is_checked():
 
 def test_a_matrix_that_each_step_reads_may_change(anywhere):
     matrix = np.eye(300)
-    a, x = da.from_array(matrix, (110, 300)), da.ones(300)
+    a, x = da.from_array(matrix, (110, 300), copy=False), da.ones(300)
     for step in range(12):
         matrix[150, 150] = 1 + (step >= 8)
         x = a @ x
@@ -313,7 +313,7 @@ def test_a_changed_store_is_seen(tmp_path, anywhere):
 
 def test_a_source_whose_changes_cannot_be_detected_is_read_by_every_compute():
     source = Source(np.arange(10))
-    x = smoothed(da.from_array(source, 4), 8)
+    x = smoothed(da.from_array(source, 4, copy=False), 8)
     source.data[3] = 100
     same(x, smoothed(source.data, 8, np))
     for _ in range(2):
@@ -324,7 +324,7 @@ def test_a_source_whose_changes_cannot_be_detected_is_read_by_every_compute():
 
 def test_a_persisted_source_is_neither_released_nor_read_again():
     start = np.arange(10)
-    x = smoothed(da.from_array(start, 4).persist(), 8)
+    x = smoothed(da.from_array(start, 4, copy=False).persist(), 8)
     wanted = smoothed(start, 8, np)
     start[:] = 0
     assert not cuts(x, "is repeated")
@@ -333,12 +333,12 @@ def test_a_persisted_source_is_neither_released_nor_read_again():
 
 def test_the_sources_are_released_with_the_last_array_of_the_loop():
     start, compared = np.arange(10), []
-    x = da.from_array(start, 4)
+    x = da.from_array(start, 4, copy=False)
     for _ in range(10):
         x = x + 1
         other = np.ones(10)
         compared.append(weakref.ref(other))
-        assert (x - da.from_array(other, 4)).sum() > 0
+        assert (x - da.from_array(other, 4, copy=False)).sum() > 0
     alive = weakref.ref(start)
     del start, other
     assert alive() is not None and not any(one() is not None for one in compared)
@@ -377,7 +377,7 @@ def test_earlier_states_stay_usable():
 
 def test_a_cut_can_be_pickled_and_moved_to_a_cluster(cluster):
     start = np.arange(30)
-    x = smoothed(da.from_array(start, 7), 8)
+    x = smoothed(da.from_array(start, 7, copy=False), 8)
     same(pickle.loads(pickle.dumps(x + x)), 2 * smoothed(start, 8, np))
     with Client(cluster):
         x = smoothed(x, 8)
@@ -403,7 +403,7 @@ def test_a_loop_that_never_looks_may_be_longer_than_any_plan():
 
 def test_a_loop_that_never_looks_is_cut_and_sees_a_change_before_its_compute(anywhere):
     start = np.zeros(6)
-    x = da.from_array(start, 4)
+    x = da.from_array(start, 4, copy=False)
     for _ in range(20_000):
         x = x + 1
     assert cuts(x, "was kept")
@@ -423,7 +423,7 @@ def test_a_loop_that_never_looks_raises_when_it_is_computed():
 @pytest.mark.thorough
 def test_a_change_behind_a_forgotten_history_raises():
     start = np.zeros(1 << 20)
-    x = da.from_array(start)
+    x = da.from_array(start, copy=False)
     for _ in range(140):
         x = x + np.ones(1 << 20)  # the history holds a copy of each
         float(x.max())
@@ -443,7 +443,7 @@ def test_a_source_that_cannot_be_checked_may_join_a_loop_with_a_forgotten_histor
         float(x.max())
     mapped = np.memmap(tmp_path / "large", np.int64, "w+", shape=(129, 1 << 20))
     for _ in range(2):
-        x = x + da.from_array(mapped, (1, 1 << 20)).max()
+        x = x + da.from_array(mapped, (1, 1 << 20), copy=False).max()
         assert x.max() == 16
     mapped[100, 5] = 1
     same(x, np.full(1 << 20, 18.0))
@@ -481,7 +481,7 @@ def test_a_mask_is_counted_once_until_its_source_changes(shape, anywhere):
         return x, mask
 
     start = np.arange(60).reshape(shape)
-    x, mask = thirds(da.from_array(start, 7))
+    x, mask = thirds(da.from_array(start, 7, copy=False))
     count = thirds(start)[1].sum()
     first = x[mask]  # which keeps the flattened mask alive
     assert len(first) == count

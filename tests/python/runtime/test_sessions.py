@@ -97,7 +97,7 @@ def test_memory_is_given_back_when_nobody_reads_it():
     owner = np.ndarray.__new__(Data, 1000)
     owner[:] = 3
     gone = weakref.ref(owner)
-    x = da.from_array(owner)
+    x = da.from_array(owner, copy=False)
     y = (x + x).astype(int) * 1
     del owner, x
     gc.collect()
@@ -109,7 +109,7 @@ def test_memory_is_given_back_when_nobody_reads_it():
 
 def test_memory_that_changed_is_read_anew():
     data = np.zeros(10)
-    assert da.from_array(data).sum().compute() == 0
+    assert da.from_array(data, copy=False).sum().compute() == 0
     data[:] = 1
     assert da.from_array(data).sum().compute() == 10
 

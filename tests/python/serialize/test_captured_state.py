@@ -192,29 +192,29 @@ def looped(function):
 
 
 @pytest.mark.parametrize("kind", KINDS)
-def test_a_loop_warns_only_after_a_change(kind):
+def test_a_loop_raises_only_after_a_change(kind):
     function, assign = holders()[kind]
     assign(1)
     state = looped(function)
     assert state.max().compute() == 7
     assign(2)
-    with pytest.warns(UserWarning, match="has changed since the function"):
+    with pytest.raises(RuntimeError, match="has changed since the function"):
         state.compute()
 
 
 def test_a_loop_notices_the_environment(monkeypatch):
     state = looped(lambda b: b + int(os.environ.get("LOOP_SHIFT", "1")))
     monkeypatch.setenv("LOOP_SHIFT", "2")
-    with pytest.warns(UserWarning, match="`os.environ` has changed"):
+    with pytest.raises(RuntimeError, match=r"`os\.environ` has changed"):
         state.compute()
 
 
-def test_a_loop_says_what_it_cannot_compare():
+def test_a_loop_is_repeated_if_it_cannot_compare_a_variable():
     opaque = queue.SimpleQueue()
-    with pytest.warns(UserWarning, match="`opaque` may have changed.*SimpleQueue"):
-        looped(lambda b: b + opaque.qsize())
-    with pytest.warns(UserWarning, match="may have changed.*calls globals"):
-        looped(lambda b: b + globals()["SHIFT"])
+    state = looped(lambda b: b + opaque.qsize())
+    opaque.put(None)
+    assert state.max().compute() == 7
+    assert not tessera._core.is_cached(looped(lambda b: b + globals()["SHIFT"]))
 
 
 @pytest.mark.parametrize("parent", [None, "/dev/shm"])

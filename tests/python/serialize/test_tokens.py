@@ -121,7 +121,7 @@ def test_name_is_not_reused_after_an_array_is_freed():
 
 def test_persisted_array_differs_from_its_changed_source():
     source = np.zeros(4)
-    kept = da.from_array(source).persist()
+    kept = da.from_array(source, copy=False).persist()
     source += 1
     assert kept.name == kept.copy().name != da.from_array(source).name
 
@@ -129,7 +129,7 @@ def test_persisted_array_differs_from_its_changed_source():
 def test_same_file_opened_twice_has_one_name(tmp_path):
     for name in "ab":
         grid().to_zarr(tmp_path / name)
-        np.save(tmp_path / name, np.arange(4))
+        np.save(tmp_path / name, np.arange(2**18))  # a smaller map is copied
     for read in (da.from_zarr, lambda path: da.from_array(np.load(f"{path}.npy", mmap_mode="r"))):
         first = read(tmp_path / "a").name
         time.sleep(0.02)

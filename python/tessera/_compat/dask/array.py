@@ -1,7 +1,6 @@
 # SPDX-License-Identifier: Apache-2.0
 """Functions of dask.array whose meaning differs from ours."""
 
-import array
 import contextlib
 import importlib
 import inspect
@@ -16,7 +15,10 @@ import tessera.array as da
 from tessera._compat.dask import graphs, installed
 from tessera._compat.dask.modules import ARRAY_FILES
 from tessera._compat.dask.orders import (
+    asanyarray,
+    asarray,
     empty_like,
+    from_array,
     full_like,
     ones_like,
     percentile,
@@ -24,14 +26,10 @@ from tessera._compat.dask.orders import (
     to_zarr,
     zeros_like,
 )
-from tessera._graph.collections import lazy_variables
 from tessera._graph.task_graph import Deferred
 from tessera._runtime.limits import check_chunk_objects
-from tessera._serialize.tokens import private, with_name
 from tessera._util.nested import leaves, mapped
-from tessera._util.positions import with_positions
 from tessera.array._base.catalog import traits_of
-from tessera.array._base.chunk_types import PROTOCOLS, is_scipy, is_wrapper
 from tessera.array._base.missing import attribute_error
 
 __all__ = [
@@ -51,23 +49,6 @@ __all__ = [
     "to_zarr",
     "zeros_like",
 ]
-
-
-def _own(x: Any) -> Any:
-    """Return a copy of an array in memory, which its owner may change. Other sources are kept."""
-    if isinstance(x, (np.memmap, da.Array)) or is_wrapper(x) or lazy_variables(x):
-        return x
-    if isinstance(x, np.ndarray):
-        return private(x.copy("K"))
-    if isinstance(x, (memoryview, bytearray, array.array)):
-        return np.array(x)
-    is_array = is_scipy(x) or any(hasattr(x, name) for name in PROTOCOLS)
-    return x.copy() if is_array and hasattr(x, "shape") and hasattr(x, "copy") else x
-
-
-def from_array(x: Any, chunks: Any = "auto", name: Any = None, *args: Any, **options: Any) -> Any:
-    """Like tessera.array.from_array, but an array in memory is copied."""
-    return with_name(da.from_array(_own(x), chunks, name, *args, **options), name)
 
 
 def from_zarr(
@@ -102,24 +83,6 @@ def from_zarr(
             raise
         return or_else(error, natively)  # Tessera writes bfloat16, which zarr-python may not know
     return da.from_zarr(opened, chunks=chunks)
-
-
-def asarray(a: Any, *args: Any, **options: Any) -> Any:
-    """Like tessera.array.asarray, but an array in memory is copied by default."""
-    if isinstance(a, (np.ndarray, list, tuple)) and not isinstance(a, np.memmap):
-        options.setdefault("copy", True)
-        return da.asarray(a, *args, **options)
-    return da.asarray(a if "copy" in options else _own(a), *args, **options)
-
-
-asanyarray = with_positions(asarray, "a | dtype order")
-asanyarray.__name__ = asanyarray.__qualname__ = "asanyarray"
-asarray = with_positions(
-    asarray, "a | allow_unknown_chunksizes dtype order", lambda value: type(value) is not bool
-)
-from_array = with_positions(
-    from_array, "x chunks name | lock asarray fancy getitem meta inline_array"
-)
 
 
 def concat(seq: Any, axis: int | None = 0, allow_unknown_chunksizes: bool = False) -> Any:

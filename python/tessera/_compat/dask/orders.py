@@ -52,6 +52,12 @@ percentile = _ordered(
     "percentile", "a q | method internal_method", lambda value: not isinstance(value, str)
 )
 reshape = _ordered("reshape", "x shape | merge_chunks limit", lambda value: isinstance(value, str))
+from_array = _ordered("from_array", "x chunks name | lock asarray fancy getitem meta inline_array")
+asarray = _ordered(
+    "asarray", "a | allow_unknown_chunksizes dtype order", lambda value: type(value) is not bool
+)
+asanyarray = _ordered("asarray", "a | dtype order")
+asanyarray.__name__ = asanyarray.__qualname__ = "asanyarray"
 to_zarr = _ordered("to_zarr", _zarr_order())
 
 METHODS: list[tuple[type, str, str, Callable[[Any], bool] | None]] = [

@@ -233,12 +233,8 @@ class TesseraManager(ChunkManagerEntrypoint):  # type: ignore[misc]
         if not isinstance(data.dtype, np.dtype):  # a backend may give a class or a name
             getitem = checked_getitem(data, None)
             return read_lazily(data, chunks, kwargs.get("lock"), getitem)
-        if isinstance(data, np.ndarray):  # which Dask copies too
-            return (
-                da.asarray(data, chunks=chunks, copy=True)
-                if data.dtype.hasobject
-                else asarray(data, chunks=chunks)
-            )
+        if isinstance(data, np.ndarray):
+            return (da.asarray if data.dtype.hasobject else asarray)(data, chunks=chunks)
         stored = array_behind(data, chunks)
         if stored is not None:
             return stored.rechunk(chunks)

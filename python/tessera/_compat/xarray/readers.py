@@ -19,9 +19,9 @@ from tessera._compat.xarray import rasters
 from tessera._compat.xarray.headers_ahead import dataset_at
 from tessera._compat.xarray.internals import engines
 from tessera._compat.xarray.internals.layers import backend_of
-from tessera._compat.xarray.many_files.held import anchor_of
 from tessera._compat.xarray.unchanged import ZarrCheck, opened_file
 from tessera._graph.layout.parts import with_chunks
+from tessera._graph.reuse.premises import anchor_of
 from tessera._runtime.fast_paths import FastPath, engine_may_refuse, require
 from tessera._serialize.identity import Remembered
 from tessera._util.file_version import version_of
@@ -86,9 +86,8 @@ def _read_local(data: Any, variable: engines.FileVariable, opened: Any, chunks: 
     # The version is compared after Tessera has opened the file, which leaves no time for a change.
     require(version_of(opened.path) == opened.state, "its file has changed since it was opened")
     if size > WRITABLE_BYTES_MAX:
-        _core.watch_sources(
-            x, anchor_of(variable.manager)
-        )  # a removed file is read while it is open
+        # A removed file is read while it is open.
+        _core.watch_sources(x, anchor_of(variable.manager, x.session))
         return Reading(x)
     # Unlike Tessera, xarray's engine can read a file that this process has open for writing.
     path = os.fsencode(opened.path)

@@ -42,6 +42,7 @@ SMALL_BYTES = 2**11  # of a pickle that always travels with its call
 REPEATED_BYTES_MAX = 2**18  # that go with calls before a repeated pickle is stored instead
 CALL_BYTES_MAX = 2**23
 LINGER_SECONDS = 2.0  # for which a stored argument waits for another call
+ANSWER_SECONDS = 10.0  # for which a worker is awaited that should answer at once
 STATUS_SECONDS = 0.5  # for which the answer of the scheduler is used
 FORKED = (
     "the compute had not ended when this process was forked, so only the parent can wait for it"
@@ -134,6 +135,15 @@ class Dispatcher(Registry):
     def may_send_calls(self) -> bool:
         """Like `pickles_calls`, but it never waits, and is true if the answer is not known."""
         return not self.knows_place_of_calls() or self.pickles_calls()
+
+    def ask_interpreters(self, function: Any, *args: Any) -> list[Any] | None:
+        """Call a function where each worker runs functions on chunks. None means that one is silent."""
+        names = [row["name"] for row in self.status()["workers"] if row["allows_pickle"]]
+        runs = [self.pickled(function, args, {}, name=pickled.name_at(one, 0)) for one in names]
+        try:
+            return [run.value(ANSWER_SECONDS) for run in runs]
+        except TimeoutError, tickets.TaskError:
+            return None
 
     def task_of(self, value: Any) -> TaskState:
         """The run of a future, or of the result of a task."""

@@ -51,6 +51,7 @@ class Memo:
         self.chosen: set[int] = set()  # the nodes of those, and of the ones that a step is making
         self.parcelled: set[int] = set()  # the nodes whose chunks have been read for parcels
         self.stamps = Stamps()  # of the sources that it reads more than once
+        self.confirmed: dict[Any, Sequence[Any]] = {}  # premises, with the arrays that check them
 
         # The functions whose declarations can be corrected are known by the keys of their kernels.
         self.checks: dict[str, Sequence[Any]] = {}  # of the dtypes of their results

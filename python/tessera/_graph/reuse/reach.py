@@ -26,7 +26,6 @@ from tessera._runtime.tickets import Promise
 from tessera._serialize.contents import OpaqueError, cells_of, contents_of, defaults_of
 from tessera._util.libraries import is_library_function, package_of
 from tessera._util.nested import SCALARS, leaves
-from tessera._util.warnings import warn
 
 GRAPH_PACKAGES = ("tessera", "dask", "dask_expr")  # whose objects hold the functions of tasks
 CLIENT_MODULES = (
@@ -121,7 +120,7 @@ class StartingState:
         functions = (x for x in found if type(x) is FunctionType and not is_library_function(x))
         self._local_states = {function: inspector.state_of(function) for function in functions}
 
-    def _warn_of_assignments(self) -> None:
+    def _refuse_assignments(self) -> None:
         """A function that runs in this process reads the variables themselves."""
         if self._local_states and self._client is not None and self._client.pickles_calls():
             return
@@ -130,7 +129,7 @@ class StartingState:
         for function, before in self._local_states.items():
             for name in before.replaced_in(inspector.state_of(function)):
                 if name.rpartition(".")[2] not in outputs:
-                    warn(
+                    raise RuntimeError(
                         f"`{name}` was assigned while the function {function.__name__} was computed "
                         "in the background, so some tasks may have used the new value; pass it as "
                         "an argument, or wait for the result first"
@@ -141,4 +140,4 @@ class StartingState:
         """Let the computes of this thread use this state."""
         with self._recording.applied():
             yield
-        self._warn_of_assignments()
+        self._refuse_assignments()

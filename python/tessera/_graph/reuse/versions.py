@@ -1,9 +1,10 @@
 # SPDX-License-Identifier: Apache-2.0
-"""Warns if a compute starts from the state of a loop whose functions would now give other results.
+"""Refuses to start from the state of a loop whose functions would now give other results.
 
 Before a compute in a loop, each function gets a *version*: the values of its variables. The engine
 reads the number of that version from the function's handle, and its cuts remember it. A variable
-that changes during a compute holds an output, such as a counter or a cache.
+that changes during a compute holds an output, such as a counter or a cache. A loop whose functions
+have variables that cannot be compared is not cut, so each compute repeats it.
 """
 
 import contextlib
@@ -17,7 +18,6 @@ from tessera import _core
 from tessera._graph.expressions import Handle, handles_of, live_handles
 from tessera._graph.reuse.variables import Inspector, State
 from tessera._graph.scheduling import Scheduling
-from tessera._util.warnings import warn
 
 _numbers = itertools.count(1)
 _versions = weakref.WeakValueDictionary[Hashable, "Version"]()
@@ -62,44 +62,33 @@ def _assign_version(handle: Any, state: State) -> Version | None:
     return version
 
 
-def _findings(earlier: dict[Version, Any], inspector: Inspector) -> Iterator[str]:
-    """Describe the variables that have changed, and then those that cannot be compared."""
+def _refuse_changes(earlier: dict[Version, Any], inspector: Inspector) -> None:
     for version, handle in earlier.items():
-        for name in version.changes(inspector.state_of(handle.kernel)):
-            yield f"`{name}` has changed since the function {handle.label} ran in a loop"
-    for handle in earlier.values():
-        for name, reason in inspector.state_of(handle.kernel).unknown.items():
-            yield (
-                f"`{name}` may have changed since the function {handle.label} ran in a loop, because "
-                f"it depends on {reason}"
+        state = inspector.state_of(handle.kernel)
+        for name in [*version.changes(state), *state.unknown][:1]:
+            raise RuntimeError(
+                f"compute: `{name}` has changed since the function {handle.label} ran in a loop, so "
+                "its steps would mix old and new values. To keep the results of earlier steps, pass "
+                "the value as an argument or persist the state before each change; to repeat them "
+                'with the new value, set optimization.disable to ["cuts"] before the loop'
             )
 
 
-def _warn_of_changes(earlier: dict[Version, Any], inspector: Inspector) -> None:
-    if finding := next(_findings(earlier, inspector), None):
-        warn(
-            f"compute: {finding}. The "
-            "steps that were already computed keep their results, whereas Dask would repeat them "
-            "with the new value. Pass the value as an argument or persist the state if you want "
-            'to keep them; set optimization.disable to ["cuts"] before the loop to repeat them'
-        )
-
-
 @contextlib.contextmanager
-def checking_versions(arrays: Sequence[Any], how: Scheduling) -> Iterator[None]:
-    """Surround a compute of the arrays, which may read and make cuts."""
+def checking_versions(arrays: Sequence[Any], how: Scheduling) -> Iterator[bool]:
+    """Surround a compute of the arrays, which may read cuts. Provides whether it may make them."""
     found = _core.cut_functions(how.session, tuple(arrays)) if arrays and live_handles else None
     if found is None:
-        yield
+        yield True
         return
     pairs = zip(memoryview(found[0]).cast("Q"), found[1], strict=True)
     earlier = {one.versions[number]: one for number, one in pairs if isinstance(one, Handle)}
     before = Inspector()
-    _warn_of_changes(earlier, before)
+    _refuse_changes(earlier, before)
     handles = [one for one in handles_of(arrays, how) if not one.is_source]
     current = {_assign_version(one, before.state_of(one.kernel)): one for one in handles}
     try:
-        yield
+        yield not any(before.state_of(one.kernel).unknown for one in handles)
     finally:
         after = Inspector()
         by_version: dict[Any, Any] = current | earlier

@@ -11,14 +11,18 @@ import zlib
 from collections.abc import Sequence
 from typing import Any
 
+import numpy as np
+
 from tessera import _core
 from tessera._graph.expressions import live_handles
 from tessera._graph.plan import elements
+from tessera._graph.reuse.premises import premises_of
 from tessera._graph.scheduling import Scheduling
 from tessera._runtime import sessions
 from tessera._serialize import pickling
+from tessera._serialize.tokens import private
 from tessera._util import scoped
-from tessera.array._base.encoded import encoded, stored
+from tessera.array._base.encoded import encoded, stored, with_origin
 from tessera.array._functions.origins import declared_dtypes, refuse_other_dtypes
 from tessera.array._ops.convert import from_array
 
@@ -68,7 +72,7 @@ def _function(
 
 
 def _values(values: Any, chunks: Any) -> tuple[Any, int]:
-    return from_array(values, chunks), 0
+    return from_array(private(np.asarray(values)), chunks), 0
 
 
 def _rebuilt(
@@ -94,6 +98,16 @@ def _given(x: Any) -> tuple[Any, int]:
     return x, 0
 
 
+def _with_checks(x: Any) -> Any:
+    """Premises stay in this process, so they are confirmed now, or become a part of the expression."""
+    for premise in premises_of([x.compute_chunk_sizes()]):
+        if not premise.is_certain():
+            premise.confirm(Scheduling(x.session))
+        for check in premise.lazy_checks():
+            x = _core.routines.require(with_origin(x, None), check, "")
+    return x
+
+
 def reduced(x: Any, by_token: Any = None) -> tuple[Any, ...]:
     """Return what `Array.__reduce_ex__` does.
 
@@ -101,7 +115,7 @@ def reduced(x: Any, by_token: Any = None) -> tuple[Any, ...]:
     """
     if x._backing is not None:
         return _core.backed, (type(x), x._backing)
-    words, sources = _core.write_expression(stored(x))
+    words, sources = _core.write_expression(_with_checks(stored(x)))
     if sessions.is_local(x.session):
         by_token = None
     fetched = sum(one.nbytes for one, lender in sources if lender is None)

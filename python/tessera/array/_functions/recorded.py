@@ -31,6 +31,7 @@ from tessera._util import scoped
 from tessera._util.nested import SCALARS, leaves, mapped
 from tessera.array._base.catalog import traits_of
 from tessera.array._base.traits import Kind
+from tessera.array._functions import known_sizes
 from tessera.array._functions.forms import Known, form_of, recall, remember
 from tessera.array._functions.layouts import (
     Layout,
@@ -91,7 +92,10 @@ def count_in_loop(args: Sequence[Any]) -> bool:
     if not unsized or not is_due or not all(map(_calls_no_python, unsized)):
         return False
     resolve(*unsized)
-    return all(_counted(x)._is_counted for x in unsized)
+    for x in unsized:
+        if is_expression(x) and not x._is_counted:
+            known_sizes.count(x, partial(run_routine, [x]))
+    return all(x._is_counted for x in unsized)
 
 
 class _Slot(int):

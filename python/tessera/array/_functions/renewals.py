@@ -1,10 +1,10 @@
 # SPDX-License-Identifier: Apache-2.0
 """Makes the recorded calls that need no Python function, and makes them again after a change.
 
-A call such as `unique` reads its input when it is made. If that input comes from the program's
-memory or a Zarr store, which may be written between computes, the call is *renewed*: each compute
-makes it again, unless its sources are known to be unchanged. Any other call keeps its outputs. So
-does a call whose size was asked for, and one in a loop; their computes warn of a change.
+A call such as `unique` reads its input when it is made. If that input comes from memory that the
+program may change, a Zarr store or a server, the call is *renewed*: each compute makes it again,
+unless its sources are known to be unchanged. Any other call keeps its outputs. So does a call whose
+size was asked for, and one in a loop; their computes fail after a change (known_sizes.py).
 """
 
 import weakref
@@ -12,30 +12,20 @@ from collections.abc import Sequence
 from typing import Any, NamedTuple
 
 from tessera import _core
-from tessera._graph.collections import arrays_of, is_expression
+from tessera._graph.collections import is_expression
+from tessera._graph.reuse.premises import SourceState, counted_parts, expressions_in
 from tessera._runtime.dry_run import ComputeNeeded
+from tessera.array._functions.known_sizes import note_values
 from tessera.array._functions.layouts import Step
 from tessera.array._functions.recorded import Call
 
 CHAIN_MAX = 32  # a longer chain of calls is the state of a loop, and is kept
 
 
-def _expressions(arrays: Sequence[Any]) -> list[Any]:
-    return [part for x in arrays for part in arrays_of(x) if is_expression(part)]
-
-
 def _may_be_written(x: Any) -> bool:
-    return _core.reads_memory(x) or bool(_core.zarr_sources(_core.alias(x)))
-
-
-def watch_sources(outputs: Sequence[Any], read: Sequence[Any]) -> None:
-    """Let computes of the outputs warn if a source of the arrays in `read` changes."""
-    for x in _expressions(read):
-        for one in (_core.selection_operands(x) or [x])[:2]:
-            for output in _expressions(outputs):
-                _core.watch_sources(output, one)
-                if output._in_parts is not None:
-                    _core.watch_sources(output._in_parts, one)
+    if _core.reads_memory(x) or _core.zarr_sources(_core.alias(x)):
+        return True
+    return not SourceState(counted_parts([x])).is_current()
 
 
 class _Made(NamedTuple):
@@ -45,11 +35,12 @@ class _Made(NamedTuple):
     outputs: list[Any]
     has_read: bool  # the values of its inputs
     is_mutable: bool  # those values may change
+    state: SourceState | None = None  # of their sources, if they are watched
 
     def holds_for(self, inputs: Sequence[Any]) -> bool:
         if self.nodes != [x._node for x in inputs]:
             return False
-        return not self.is_mutable or all(map(_core.is_current, _expressions(self.outputs)))
+        return not self.is_mutable or (self.state is not None and self.state.is_current())
 
 
 def _own(x: Any) -> Any:
@@ -58,13 +49,14 @@ def _own(x: Any) -> Any:
     return _core.alias(x, True) if is_open else x
 
 
-def _make(call: Call, inputs: list[Any]) -> _Made:
+def _make(call: Call, inputs: list[Any], *, is_watched: bool) -> _Made:
     nodes, own = [x._node for x in inputs], list(map(_own, inputs))
     try:
         return _Made(nodes, call.replay(own, may_compute=False), False, False)
     except ComputeNeeded:
-        is_mutable = any(map(_may_be_written, _expressions(inputs)))
-        return _Made(nodes, call.replay(own, may_compute=True), True, is_mutable)
+        is_mutable = any(map(_may_be_written, expressions_in(inputs)))
+        state = SourceState(counted_parts(inputs)) if is_mutable and is_watched else None
+        return _Made(nodes, call.replay(own, may_compute=True), True, is_mutable, state)
 
 
 # Watching memory costs a pass over it, so a call that is made for the first time has only None.
@@ -77,25 +69,24 @@ class Renewals:
     def __init__(self, is_lasting: bool) -> None:
         self._is_lasting = is_lasting
         self._lengths: dict[Step, int] = {}  # of the chains that end in them
-        self._unwatched: dict[Step, list[Any]] = {}  # what they and those chains have read
+        self._read: dict[Step, list[Any]] = {}  # by them and by those chains
 
     def outputs(self, call: Call, earlier: Sequence[Step], inputs: list[Any]) -> list[Any]:
         """Return the outputs of a call for its real inputs, which the `earlier` steps have made."""
-        read = list({id(x): x for step in earlier for x in self._unwatched.get(step, ())}.values())
+        is_watched = bool(earlier) or call in _recent
         if (made := _recent.get(call)) is None or not made.holds_for(inputs):
-            made = _make(call, inputs)
-            read += inputs if made.has_read else []
+            made = _make(call, inputs, is_watched=is_watched)
+        read = list({id(x): x for step in earlier for x in self._read.get(step, ())}.values())
+        read += inputs if made.has_read else []
         lengths = [self._lengths.get(step, 0) for step in earlier]
         length = 1 + max(lengths, default=0)
         is_renewed = all(lengths) if earlier else made.is_mutable
         is_last = self._is_lasting or length > CHAIN_MAX
-        if not is_renewed or is_last or any(map(_core.is_in_loop, _expressions(inputs))):
+        if not is_renewed or is_last or any(map(_core.is_in_loop, expressions_in(inputs))):
             _recent.pop(call, None)
-            watch_sources(made.outputs, read)
+            note_values(made.outputs, read)
             call.keep(made.outputs)
-        elif earlier or call in _recent:
-            watch_sources(made.outputs, read)
-            self._lengths[call], _recent[call] = length, made
         else:
-            self._lengths[call], self._unwatched[call], _recent[call] = length, read, None
+            self._lengths[call], self._read[call] = length, read
+            _recent[call] = made if is_watched else None
         return made.outputs

@@ -41,11 +41,12 @@ from tessera.array._functions import marshal
 from tessera.array._functions.apply import Task
 from tessera.array._functions.clear_masks import MaskCheck
 from tessera.array._functions.corrections import Corrections, operand_keys, producer_keys
+from tessera.array._functions.known_sizes import note_values, pass_on
 from tessera.array._functions.layouts import Step
 from tessera.array._functions.marshal import MaskedType, needs_grid, plain_type
 from tessera.array._functions.origins import Function, Operation, bare
 from tessera.array._functions.recorded import Call
-from tessera.array._functions.renewals import Renewals, watch_sources
+from tessera.array._functions.renewals import Renewals
 from tessera.array._functions.watched import Watch, watch_of, watched
 
 UNCHANGED: list[Any] = []  # in place of the outputs of a step whose declarations hold
@@ -368,10 +369,13 @@ class Resolver:
 
     def keep_sizes(self) -> None:
         """Let all later computes use the arrays that placeholders stood for in this one."""
-        for step, ((_, inputs), made) in self._made.items():
-            is_open = type(step) is Call and not step.is_final
-            if is_open or (type(step) is Function and not step.is_sized):
-                watch_sources(made, inputs)
+        for step, ((identity, inputs), made) in self._made.items():
+            is_measured = type(step) is Function and not step.is_sized
+            if is_measured or (step, *identity[0]) in self._held:
+                note_values(made, inputs)
+            else:
+                pass_on(made, inputs)
+            if is_measured or (type(step) is Call and not step.is_final):
                 step.made = made
 
     def knows(self, error: UndeclaredError) -> bool:

@@ -46,6 +46,11 @@ def sliceable[Function: Callable[..., Any]](function: Function) -> Function:
     return function
 
 
+def is_slicing(kernel: Any) -> bool:
+    """Whether the kernel inside the wrappers is sliceable, as the readers of sources are."""
+    return getattr(without_watch(innermost(kernel)), "func", None) in _sliceable
+
+
 def innermost(kernel: Any) -> Any:
     """Return the kernel inside the wrappers."""
     while type(kernel) is partial and kernel.func in _wrappers:

@@ -13,11 +13,13 @@ import numpy as np
 from tessera import _core
 from tessera._graph.collections import Masked, has_grid, lazy_variables
 from tessera._graph.layout.parts import follows_dask
+from tessera._graph.reuse.premises import rest_on
 from tessera._runtime.sessions import current
 from tessera._runtime.stored import attribute as stored_attribute
-from tessera._serialize.tokens import is_private, private, with_name
+from tessera._serialize.tokens import private, with_name
 from tessera._util.warnings import warn_unknown
 from tessera.array._base.adapt import MaskError, has_mask, refusal
+from tessera.array._base.calls import make
 from tessera.array._base.chunk_types import (
     declares_foreign,
     is_foreign,
@@ -26,6 +28,7 @@ from tessera.array._base.chunk_types import (
     is_wrapper,
 )
 from tessera.array._base.chunks import has_automatic, normalize, normalize_chunks
+from tessera.array._base.copies import copied_source, is_constant, large_mapping_of
 from tessera.array._base.dtypes import dtype_name, has_native_order, is_encoded, kind_of
 from tessera.array._base.encoded import (
     TIME_SCALARS,
@@ -36,7 +39,9 @@ from tessera.array._base.encoded import (
     stored,
     time_scalar,
 )
+from tessera.array._base.mapped_files import UnchangedMap
 from tessera.array._base.mask_flags import clearness
+from tessera.array._functions.origins import bare
 from tessera.array._functions.sliced import read_lazily
 
 if TYPE_CHECKING:
@@ -154,6 +159,35 @@ def _as_numpy(getitem: Any, source: Any, key: Any) -> Any:
     return np.asarray(getitem(source, key))
 
 
+def _in_engine(data: Any, chunks: Chunks, *, is_fixed: bool) -> Array:
+    """Return an array that reads a plain NumPy array. If that `is_fixed`, loops do not check it."""
+    if follows_dask() and has_automatic(chunks):  # it is converted for a function on chunks
+        chunks = normalize_chunks(chunks, data.shape, dtype=data.dtype)
+    if has_native_order(data.dtype):
+        data = data.view()
+    else:
+        data = private(data.astype(data.dtype.newbyteorder("="))).view(_Swapped)
+    chunking = normalize(chunks, data.shape, data.itemsize)
+    is_fixed = is_fixed or is_constant(data)
+    if is_encoded(data.dtype):
+        raw = as_stored(data)
+        whole = (*chunking, -1)[: raw.ndim]
+        return encoded(
+            _core.from_buffer(current(), raw, raw.dtype.name, whole, is_fixed), data.dtype
+        )
+    made: Array = _core.from_buffer(current(), data, dtype_name(data.dtype), chunking, is_fixed)
+    return made
+
+
+def _at_call(x: Any, convert: Callable[[Any], Array]) -> Array:
+    """Convert a copy of `x`, or a large memory map on the premise that it does not change."""
+    is_plain = isinstance(x, np.ndarray) and not is_foreign(x)
+    if not is_plain or (mapping := large_mapping_of(x)) is None:
+        return convert(copied_source(x))
+    rest_on([made := convert(x)], [UnchangedMap(x, mapping)])
+    return made
+
+
 def from_array(
     x: Any,
     chunks: Chunks = "auto",
@@ -163,9 +197,13 @@ def from_array(
     getitem: Any = None,
     meta: Any = None,
     asarray: bool | None = None,
+    copy: bool = True,
     **unknown: Any,
 ) -> Array:
-    """Like the public function in io/open.py, but the engine never reads in place of `x`."""
+    """Like the public function in io/open.py, but the engine never reads in place of `x`.
+
+    Without `copy`, memory is shared where that is possible.
+    """
     warn_unknown("from_array", unknown, ("fancy", "inline_array"))
     if isinstance(x, _core.Array):
         raise ValueError(
@@ -174,29 +212,35 @@ def from_array(
     if asarray and is_foreign(x) and not is_scipy(x):
         getitem, meta = partial(_as_numpy, getitem or operator.getitem), np.ndarray
     if getitem is not None or hasattr(lock, "acquire") or is_sliced_lazily(x) or is_foreign(x):
-        return read_lazily(x, chunks, lock, getitem, meta)  # type: ignore[no-any-return]
+        read = partial(read_lazily, chunks=chunks, lock=lock, getitem=getitem, meta=meta)
+        return _at_call(x, read) if copy else read(x)
     data = x if has_mask(x) else np.asarray(x)
     if not can_be_stored(data.dtype) or (has_mask(x) and data.dtype.names):
         from tessera.array._grid.arrays import sliced
 
-        return with_name(sliced(data, chunks).as_array(), name)  # type: ignore[no-any-return]
+        grid = sliced(copied_source(data) if copy else data, chunks)
+        return with_name(grid.as_array(), name)  # type: ignore[no-any-return]
     if has_mask(x):
-        return masked_of_numpy(x, partial(from_array, chunks=chunks))
-    if follows_dask() and has_automatic(chunks):  # it is converted for a function on chunks
-        chunks = normalize_chunks(chunks, data.shape, dtype=data.dtype)
-    if has_native_order(data.dtype):
-        data = data.view()
-    else:
-        data = data.astype(data.dtype.newbyteorder("=")).view(_Swapped)
-    chunking = normalize(chunks, data.shape, data.itemsize)
-    if is_encoded(data.dtype):
-        raw = as_stored(data)
-        whole = (*chunking, -1)[: raw.ndim]
-        stored = _core.from_buffer(current(), raw, raw.dtype.name, whole, is_private(raw))
-        return encoded(stored, data.dtype)
-    kind = dtype_name(data.dtype)
-    made: Array = _core.from_buffer(current(), data, kind, chunking, is_private(data))
+        return masked_of_numpy(x, partial(from_array, chunks=chunks, copy=copy))
+    data = private(data) if type(x) in (list, tuple) else data
+    convert = partial(_in_engine, chunks=chunks, is_fixed=copy)
+    made = _at_call(data, convert) if copy and has_native_order(data.dtype) else convert(data)
     return made if meta is None else with_chunks_like(made, meta)
+
+
+def as_opened(source: Any, chunks: Sequence[Sequence[int]]) -> Array:
+    """Return the part of a stored array that has these chunks. It may have grown since."""
+    sizes = tuple(map(sum, chunks))
+    if sizes == source.shape:
+        return from_array(source, tuple(map(tuple, chunks)))
+    if len(sizes) != len(source.shape) or any(map(operator.gt, sizes, source.shape)):
+        raise ValueError(
+            f"a stored array of shape {sizes} has been resized to {source.shape} since it was "
+            "opened; open it again"
+        )
+    triples = zip(chunks, sizes, source.shape, strict=True)
+    grown = tuple((*axis, now - size) if now > size else tuple(axis) for axis, size, now in triples)
+    return make.slice(bare(from_array(source, grown)), tuple(map(slice, sizes)))
 
 
 def check_device(device: str | None) -> None:
@@ -212,15 +256,14 @@ def _has_arrays(a: Any) -> bool:
 
 
 def _snapshot(a: Any, dtype: DTypeLike | None) -> Any:
-    """Copy `a` into a NumPy array. A mapped file stays a file, and a broadcast stays a broadcast."""
+    """Copy `a` into a NumPy array, unless it is a large memory map of that dtype."""
     if not isinstance(a, np.ndarray):
         return private(np.array(a, dtype))
-    if isinstance(a, np.memmap) and a.filename is not None:
-        return np.asarray(a, dtype)
-    if all(a.strides):
-        return private(np.array(a, dtype))
+    if dtype is None or a.dtype == dtype:
+        return np.asarray(a) if large_mapping_of(a) else copied_source(np.asarray(a))
     distinct = np.asarray(a)[(*(slice(None if step else 1) for step in a.strides), ...)]
-    return np.broadcast_to(private(np.array(distinct, dtype)), a.shape)
+    converted = private(np.array(distinct, dtype))
+    return converted if all(a.strides) else np.broadcast_to(converted, a.shape)
 
 
 def asarray(
@@ -228,8 +271,8 @@ def asarray(
 ) -> Array:
     """Convert the argument of a function to an array.
 
-    Memory is copied, since the caller may change it before the compute. The public function of this
-    name passes another `copy`: None shares memory where it can, and False raises where it cannot.
+    Memory is copied, since the caller may change it before the compute. With `copy=None`, it is
+    shared where that is possible, and False raises where it is not.
     """
     if isinstance(a, _core.Array):
         name = a.dtype_name if dtype is None else dtype_name(dtype)
@@ -241,7 +284,7 @@ def asarray(
     if has_mask(a) and can_be_stored(a.dtype) and not a.dtype.names:
         return asarray(masked_of_numpy(a, partial(asarray, chunks=chunks, copy=copy)), dtype)
     if (is_foreign(a) and not is_wrapper(a)) or has_mask(a):
-        return asarray(from_array(a.copy() if copy and hasattr(a, "copy") else a, chunks), dtype)
+        return asarray(from_array(a, chunks, copy=bool(copy)), dtype)
     if isinstance(a, (list, tuple)) and _has_arrays(a):
         parts = [asarray(part, copy=copy or None) for part in a]
         return asarray(parts[0].__array_namespace__().stack(parts), dtype)
@@ -259,8 +302,8 @@ def asarray(
         raise ValueError(
             f"asarray: cannot convert {type(a).__name__} to an array of {data.dtype} without a copy"
         )
-    made = from_array(data, chunks)
-    if copy and made._backing is None and has_native_order(data.dtype):
+    made = from_array(data, chunks, copy=bool(copy))
+    if copy and made._backing is None and has_native_order(data.dtype) and is_constant(data):
         made._alternative = data
     return made
 

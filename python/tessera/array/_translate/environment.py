@@ -203,10 +203,13 @@ class Guards:
 
     def __init__(self) -> None:
         self.are_complete = True
+        self.names: set[str] = set()
+        self.constants: dict[tuple[str, str], str] = {}  # as in _graph/reuse/translations.py
         self._guards: dict[Hashable, tuple[Any, Identity, str, Hashable]] = {}
 
     def read(self, reader: Callable[[Any, str], Any], owner: Any, name: str) -> Any:
         value = reader(owner, name)
+        self.names.add(name)
         if _is_record(owner):  # the guard that has led to it covers its items
             self.read(reader, type(owner), name)
             return value
@@ -317,6 +320,19 @@ class Environment:
                 is_constant,
                 f"reads {name}, which may have another value on the workers; pass it as an argument",
             )
+            self.guards.constants[namespace["__name__"], name] = repr(value)
+
+    def _note_shared_attribute(self, owner: Any, name: str, value: Any) -> None:
+        """Workers import a class too, so only the attributes of an instance are sent to them."""
+        is_class = issubclass(type(owner), type)
+        kind = owner if is_class else type(owner)
+        module = sys.modules.get(kind.__module__)
+        is_shared = (
+            module is not None and _is_importable(vars(module)) and "<" not in kind.__qualname__
+        )
+        is_of_class = is_class or name not in getattr(owner, "__dict__", ())
+        if is_shared and is_of_class and inspect.getattr_static(kind, name, MISSING) is value:
+            self.guards.constants[kind.__module__, f"{kind.__qualname__}.{name}"] = repr(value)
 
     def global_value(self, namespace: dict[str, Any], name: str) -> Value:
         """Return the value of a global or built-in name."""
@@ -331,6 +347,8 @@ class Environment:
         found = self.guards.read(_attribute, owner, name)
         if type(owner) is types.ModuleType and found is not MISSING:
             self._check_shared(vars(owner), name, found)
+        elif self.is_remote and type(found) in (*SCALARS, *CONTAINERS, dict):
+            self._note_shared_attribute(owner, name, found)
         return found
 
     def state(self, module: Any, name: str) -> Any:

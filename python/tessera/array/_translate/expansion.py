@@ -14,6 +14,7 @@ import threading
 import warnings
 import weakref
 from collections.abc import Callable, Hashable, Sequence
+from functools import partial
 from types import FunctionType
 from typing import TYPE_CHECKING, Any, NamedTuple
 
@@ -23,6 +24,7 @@ from tessera import _core, config
 from tessera._graph.expressions import packed, zeros
 from tessera._graph.labels import label_of
 from tessera._graph.layout.parts import build_parts
+from tessera._graph.reuse.translations import Reads
 from tessera._runtime import sessions
 from tessera._serialize.pickling import is_open, recording
 from tessera.array._base.encoded import stored
@@ -126,6 +128,27 @@ def _placeholder(number: int, x: Any, origin: str = "") -> Any:
     return _core.apply("placeholder", number + 1, origin.encode(), loop, (), (form,), 0, ())[0]
 
 
+def _fingerprint_of(call: UserCall | LabelledCall) -> Hashable:
+    """Return a key for the function with its closure and arguments, or None if there is none."""
+    from tessera.array._translate.environment import Unique, fingerprint
+
+    try:
+        key: Hashable = fingerprint(tuple(call) if isinstance(call, UserCall) else call.reads())
+    except Unique:
+        return None
+    return key
+
+
+def _closure_of(call: UserCall | LabelledCall) -> Sequence[str]:
+    function = call.function if isinstance(call, UserCall) else None
+    return function.__code__.co_freevars if isinstance(function, FunctionType) else ()
+
+
+def _is_unchanged(kernel: Any, held: Hashable, guards: Guards) -> bool:
+    with user_call(kernel) as call:
+        return guards.hold() and _fingerprint_of(call) == held
+
+
 class _Site:
     """A call of a user's function in an expression, with the trim of `map_overlap` after it."""
 
@@ -210,25 +233,13 @@ class _Site:
         except Exception as error:  # such as a limit of the engine
             return Refusal(f"it cannot be made into an expression ({error})")
 
-    def _key(self, call: UserCall | LabelledCall, must_pay: bool) -> Hashable:
-        from tessera.array._translate.environment import Unique, fingerprint
-
+    def _key(self, held: Hashable, must_pay: bool) -> Hashable:
         forms = tuple((x.dtype, x.chunks) for x in (*self.parts.inputs, *self.arrays(True)))
         halos = tuple(one and one.halos for one in self._halos)
         where = sessions.current(), self._is_remote, must_pay
-        try:
-            return (
-                fingerprint(tuple(call) if isinstance(call, UserCall) else call.reads()),
-                forms,
-                halos,
-                tuple(self._results),
-                self.margins,
-                where,
-            )
-        except Unique:
-            return None
+        return held and (held, forms, halos, tuple(self._results), self.margins, where)
 
-    def decision(self, *, must_pay: bool) -> tuple[Guards, Template | Refusal]:
+    def decision(self, *, must_pay: bool) -> tuple[Reads, Template | Refusal]:
         """Return what the function reads, and the template or the reason why there is none."""
         from tessera.array._translate.environment import Guards
 
@@ -240,15 +251,18 @@ class _Site:
         decisions = _decisions
         if (recorded := recording.get()) is not None:
             decisions = _decisions_by_recording.setdefault(recorded, {})
-        with user_call(self.parts.handle.kernel) as call:
-            kept = decisions.pop(key := self._key(call, must_pay), None)
+        with user_call(kernel := self.parts.handle.kernel) as call:
+            held, closure = _fingerprint_of(call), _closure_of(call)
+            kept = decisions.pop(key := self._key(held, must_pay), None)
             if kept is None or not kept[0].hold():
                 kept = (guards := Guards()), build_parts(self._decided, call, guards, must_pay)
         if key is not None and kept[0].are_complete:
             decisions[key] = kept
             for old in list(decisions)[:-DECISIONS_MAX]:
                 decisions.pop(old, None)
-        return kept
+        guards, decision = kept
+        are_current = partial(_is_unchanged, kernel, held, guards)
+        return Reads({*guards.names, *closure}, guards.constants, are_current), decision
 
 
 def _trimmed(parts: Parts, inspect: Inspect) -> tuple[Parts | None, Any]:
@@ -314,14 +328,16 @@ def expanded(x: Any, inspect: Inspect, ask_cluster: Callable[[], str]) -> Sequen
     try:
         require(setting, f"runs while the setting {SETTING} is off")
         _check_warnings()
-        guards, decision = site.decision(must_pay=setting not in ("always", "check"))
+        reads, decision = site.decision(must_pay=setting not in ("always", "check"))
         is_too_costly = isinstance(decision, Refusal) and decision.is_too_costly
         if is_too_costly and not _can_run_in_python(handle, x._home, ask_cluster):
-            guards, decision = site.decision(must_pay=False)
+            reads, decision = site.decision(must_pay=False)
+        if isinstance(decision, Template) and handle.translations is not None:
+            require(not (obstacle := handle.translations.obstacle(handle, reads)), obstacle)
     except Declined as declined:
         decision = Refusal(str(declined))
     _note(handle, decision.reason if isinstance(decision, Refusal) else "")
-    handle.guards = None if isinstance(decision, Refusal) else guards
+    handle.reads = None if isinstance(decision, Refusal) else reads
     if watch := watch_of(handle.running.get(x._home) or handle.running.get(None)):
         # The compute corrects a misfit, and plans again.
         watch.check_trace(decision.returned, is_translated=not isinstance(decision, Refusal))

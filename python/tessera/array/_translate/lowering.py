@@ -89,7 +89,7 @@ def _input(loop: Loop, _: Any, number: int) -> Any:
 def _constant(loop: Loop, _: Any, node: Node) -> Any:
     if node.size == 1:
         return full((1,) * (loop.split + node.ndim), node.value.flat[0], dtype=node.dtype)
-    return make.slice(from_array(node.value, chunks=-1), (None,) * loop.split)
+    return make.slice(from_array(node.value, chunks=-1, copy=False), (None,) * loop.split)
 
 
 def _view(loop: Loop, arrays: list[Any], key: Any, order: Any, axes: Sequence[Axis]) -> Any:

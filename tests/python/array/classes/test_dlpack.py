@@ -59,14 +59,14 @@ def test_a_result_of_unknown_size_is_exported(anywhere):
 
 
 @pytest.mark.parametrize("copy", [None, False, True])
-def test_memory_is_shared_unless_it_is_copied(copy):
+def test_memory_is_copied_unless_that_is_forbidden(copy):
     data = np.zeros(5)
     alive = weakref.ref(data)
     x = da.from_dlpack(data, copy=copy) + 1
     data[:] = 1
     del data
-    assert (alive() is None) == bool(copy)
-    assert x.sum().compute() == (5 if copy else 10)
+    assert (alive() is None) == (copy is not False)
+    assert x.sum().compute() == (10 if copy is False else 5)
     del x
     gc.collect()
     assert alive() is None

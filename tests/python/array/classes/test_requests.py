@@ -150,13 +150,11 @@ def test_results_of_delayed_calls_are_dropped_when_they_were_read(monkeypatch):
     assert total.compute(scheduler="synchronous") == 120 and max(counts) <= 1
 
 
-def test_a_closed_cluster_says_that_it_repeats_a_delayed_call(cluster):
-    with (
-        Client(cluster, allow_pickle=False),
-        pytest.warns(UserWarning, match="runs that call again"),
-    ):
-        found = da.zeros(4, chunks=2).map_blocks(mine.shifted, mine.load(2), dtype=float).compute()
-    same(found, [0, 1, 0, 1])
+def test_a_closed_cluster_refuses_to_repeat_a_delayed_call(cluster):
+    with Client(cluster, allow_pickle=False):
+        with pytest.raises(PermissionError, match="run that call again"):
+            da.zeros(4, chunks=2).map_blocks(mine.shifted, mine.load(2), dtype=float).compute()
+        same(da.zeros(2).map_blocks(mine.shifted, mine.load(2), dtype=float).compute(), [0, 1])
 
 
 def test_a_delayed_target_is_the_one_that_later_calls_get():

@@ -131,7 +131,7 @@ def test_a_persisted_array_is_neither_computed_again_nor_moved():
         calls[block_id] += 1
         return block
 
-    x = da.from_array(source, 3).map_blocks(counted, dtype=float).persist()
+    x = da.from_array(source, 3, copy=False).map_blocks(counted, dtype=float).persist()
     source[...], plan = 0, x.explain()
     assert_array_equal(flipped(x), DATA[::-1])
     assert set(calls.values()) == {1} and x.explain() == plan
@@ -163,7 +163,7 @@ def test_an_array_frees_its_memory_after_functions_have_used_it():
         pass
 
     source = DATA.copy().view(Memory).copy()
-    watched, x = weakref.ref(source), da.from_array(source, 3)
+    watched, x = weakref.ref(source), da.from_array(source, 3, copy=False)
     flipped(x + x.persist()).compute()
     del source, x
     for _ in range(4):  # without the GIL, what another thread made waits for the next collection

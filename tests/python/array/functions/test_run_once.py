@@ -119,7 +119,7 @@ def test_unknown_sizes_share_a_source_with_the_rest_of_the_compute(place, source
 @pytest.mark.parametrize("work", UNSIZED)
 def test_each_compute_finds_the_sizes_of_a_changed_source(work):
     source = Source(VALUES.copy())
-    y = work(da.from_array(source, 5))
+    y = work(da.from_array(source, 5, copy=False))
     same(y.compute(), work(VALUES))
     source[:] = VALUES % 4
     same(y.persist().compute(), work(VALUES % 4))

@@ -47,10 +47,10 @@ def test_a_numpy_operand_is_copied(use, anywhere):
 
 
 @pytest.mark.parametrize("dtype", ALL_DTYPES)
-def test_explicit_conversions_share_memory_and_operands_do_not(dtype):
+def test_memory_is_shared_only_on_request(dtype):
     a = np.zeros((2, 3), dtype, order="F")
-    shared = [da.from_array(a, 2), da.asarray(a), da.asanyarray(a), da.array(a, copy=None)]
-    copied = [da.asarray(a, copy=True), da.array(a), da.zeros(3, dtype) + a]
+    shared = [one(a, copy=False) for one in (da.from_array, da.asarray, da.asanyarray, da.array)]
+    copied = [da.from_array(a, 2), da.asarray(a), da.zeros(3, dtype) + a]
     a[...] = 1
     assert [x.compute().all() for x in shared] == [True] * 4
     assert [x.compute().any() for x in copied] == [False] * 3
@@ -59,10 +59,9 @@ def test_explicit_conversions_share_memory_and_operands_do_not(dtype):
 def test_large_operands_are_not_expanded_or_loaded(tmp_path):
     assert (da.ones(3) + np.broadcast_to(np.arange(3.0), (2**40, 3)))[-1].sum().compute() == 6
     source = Source(np.ones(4))
-    mapped = np.lib.format.open_memmap(tmp_path / "a.npy", "w+", float, (4,))
+    mapped = np.lib.format.open_memmap(tmp_path / "a.npy", "w+", float, (2**29, 4))
     total = da.ones(4) + mapped + da.array(source)
-    mapped[:] = 2
-    assert source.count == 0 and total.sum().compute() == 16
+    assert source.count == 0 and total[-1].sum().compute() == 8
 
 
 def test_arguments_of_functions_on_chunks_are_copied(anywhere):
@@ -110,7 +109,7 @@ def test_a_write_to_a_copy_is_reported():
     out = np.ones(2)
     call = delayed(np.copyto)(out, 7)
     out[:] = 0
-    with pytest.warns(UserWarning, match="wrote to a copy"):
+    with pytest.raises(RuntimeError, match="wrote to a copy"):
         call.compute()
 
 
@@ -139,7 +138,7 @@ def test_deferred_writes_keep_their_array(anywhere):
 )
 def test_a_new_expression_sees_a_changed_source(use, anywhere):
     a = np.array([1, 1, 0, 0, 0, 2])
-    x = da.from_array(a, 2)
+    x = da.from_array(a, 2, copy=False)
     older = use(da, x)
     same(older.compute(), use(np, a))
     assert older.shape == use(np, a).shape
@@ -149,7 +148,7 @@ def test_a_new_expression_sees_a_changed_source(use, anywhere):
 
 def test_a_selection_is_counted_by_each_compute(anywhere):
     a = np.array([1, 1, 0, 0])
-    x = da.from_array(a, 2)
+    x = da.from_array(a, 2, copy=False)
     chosen = x[x > 0]
     same(chosen.compute(), [1, 1])
     a[2] = 5

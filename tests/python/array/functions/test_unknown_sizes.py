@@ -48,8 +48,9 @@ def test_nothing_runs_before_the_compute_and_then_once():
     assert got[0] == (ODD**2).sum() and source.count == LINE.size
     same(got[1], np.r_[ODD, ODD[:2]])
     same(da.fft.rfft(y).shape, (3,))  # after which the arrays keep the results
+    assert source.count == 3 * LINE.size  # one pass is for a checksum, which computes compare
     same(joined.compute(), got[1])
-    assert source.count == 2 * LINE.size
+    assert source.count == 4 * LINE.size
 
 
 def test_sizes_are_found_with_the_options_of_the_compute():

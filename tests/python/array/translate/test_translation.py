@@ -354,20 +354,6 @@ def test_a_loop_widens_the_dtypes_of_its_steps(anywhere):
     assert_array_equal(x.compute(), values, strict=True)
 
 
-def test_a_compute_warns_if_a_task_changes_what_a_translation_has_read(monkeypatch):
-    def changing(block):
-        SETTINGS["shift"] = [5]
-        return block
-
-    monkeypatch.setitem(SETTINGS, "shift", [1])
-    x = da.ones(4, chunks=2).map_blocks(changing, meta=np.empty(0))
-    x = x.map_blocks(lambda block: block + SETTINGS["shift"][0], meta=np.empty(0))
-    with warnings.catch_warnings(action="error", category=UserWarning):
-        with pytest.raises(UserWarning, match="lambda is translated, and has not seen the changes"):
-            x.compute()
-        assert_array_equal(x.compute(), [6] * 4)
-
-
 def test_the_conjugate_of_a_real_array_is_that_array():
     def doubled(block):
         same = block.conj()

@@ -190,14 +190,14 @@ def test_a_graph_runs_on_the_workers_that_were_asked_for(client, sync):
         assert set(client.gather(found)) == {address}
 
 
-def test_replacing_an_input_in_a_graph_warns():
+def test_replacing_an_input_in_a_graph_is_refused():
     call, x = dask.delayed(abs)(-1), da.ones(2, chunks=1)
     for key, result in (call.key, call + 1), ((x.name, 0), x + 1):
-        with pytest.warns(UserWarning, match="replacing the task"):
+        with pytest.raises(ValueError, match="replacing the task"):
             dask.get(dict(result.dask) | {key: np.zeros(1)}, result.__dask_keys__())
 
 
-def test_replacing_a_source_in_a_graph_warns(tmp_path):
+def test_replacing_a_source_in_a_graph_is_refused(tmp_path):
     da.ones(2, chunks=1).to_zarr(tmp_path / "a.zarr")
     with h5py.File(tmp_path / "a.h5", "w") as file:
         sources = da.from_array(file.create_dataset("x", data=np.ones(2)), chunks=1)
@@ -206,7 +206,7 @@ def test_replacing_a_source_in_a_graph_warns(tmp_path):
             (key,) = (key for key in graph if str(key).startswith("original-"))
             with warnings.catch_warnings(action="error", category=UserWarning):
                 dask.get(graph | dict((x * 2).dask), x.__dask_keys__())
-            with pytest.warns(UserWarning, match="replacing the task 'original-"):
+            with pytest.raises(ValueError, match="replacing the task 'original-"):
                 dask.get(graph | {key: np.zeros(2)}, x.__dask_keys__())
 
 

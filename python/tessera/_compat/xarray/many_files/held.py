@@ -15,7 +15,6 @@ import xarray
 
 import tessera.array  # noqa: F401 - before its modules
 from tessera._compat.xarray.many_files import locks
-from tessera._graph.expressions import lent
 from tessera.array._ops.io.files import HDF5_SIGNATURE
 
 
@@ -33,19 +32,6 @@ def _release(files: Sequence[_File], *, waits: bool = True) -> None:
     locks.forget(descriptors, waits=waits)
     for descriptor in descriptors:
         os.close(descriptor)
-
-
-class _Reference(bytearray):
-    """Memory that the engine holds for as long as an expression needs it."""
-
-    owner: object
-
-
-def anchor_of(owner: object) -> Any:
-    """Return an array that keeps `owner` alive, for `_core.watch_sources`."""
-    reference = _Reference(1)
-    reference.owner = owner
-    return lent(reference, "uint8", [[1]])
 
 
 class Holder:

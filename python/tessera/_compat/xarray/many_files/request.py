@@ -6,8 +6,10 @@ from typing import Any
 import xarray
 
 from tessera import _core
-from tessera._compat.xarray.many_files.held import Holder, anchor_of
+from tessera._compat.xarray.many_files.held import Holder
+from tessera._graph.reuse.premises import anchor_of
 from tessera._runtime.fast_paths import declining, engine_may_refuse
+from tessera._runtime.sessions import current
 from tessera.array._ops.io.headers import Headers
 
 OF_CHUNKS = ("chunks", "chunked_array_type", "from_array_kwargs", "inline_array")
@@ -23,7 +25,7 @@ class Request:
 
     def __init__(self, paths: list[str], options: dict[str, Any], holder: Holder) -> None:
         self.holder = holder
-        self._anchor = anchor_of(holder)
+        self._anchor = anchor_of(holder, current())
         self.options, self.chunks = options, options["chunks"]
         group = (options | (options.get("backend_kwargs") or {})).get("group")
         with engine_may_refuse():

@@ -336,7 +336,7 @@ class NetcdfDatasetWrite(DatasetWrite):
         require(variable.opened is not None, "the target is not a local path")
         is_plain = source.dtype.kind in "iuf" and source.dtype.isnative
         require(is_plain, f"its dtype is {source.dtype}")
-        netcdf.require_suited(x := from_array(source, -1), variable)
+        netcdf.require_suited(x := from_array(source, -1, copy=False), variable)
         self._loaded.setdefault(variable.opened, []).append((x, target))
         return True
 

@@ -3,12 +3,12 @@
 
 from __future__ import annotations
 
+from functools import partial
 from typing import TYPE_CHECKING, Any
 
 import numpy as np
 
 from tessera import _core
-from tessera._graph.collections import arrays_of, is_expression
 from tessera._graph.evaluation import counted_with_corrections
 from tessera._graph.plan import run_routine
 from tessera._runtime.dry_run import check_may_compute
@@ -16,6 +16,7 @@ from tessera._runtime.errors import UndeclaredError
 from tessera.array._base.adapt import become
 from tessera.array._base.calls import make, number_of
 from tessera.array._base.chunks import shape_of
+from tessera.array._functions import known_sizes
 from tessera.array._functions.origins import forget_settled_origin, is_recorded
 from tessera.array._functions.unsized import resolve
 from tessera.array._ops.convert import asarray, index_array
@@ -48,19 +49,13 @@ def _count(x: Array) -> None:
     """Compute the sizes of `x`. `--report` lists these calls."""
     resolve(x, become=become)
     if not x._is_counted:
-        parts = filter(is_expression, arrays_of(x))
-        selections = [(part, _core.selection_operands(part)) for part in parts]
         try:
-            run_routine([x], lambda: _core.routines.settle(x))
+            known_sizes.count(x, partial(run_routine, [x]))
         except UndeclaredError:
             if not is_recorded(x):
                 raise
-            become(x, counted_with_corrections(x))
+            become(x, counted_with_corrections(x, known_sizes.count))
             return
-        for part, operands in selections:
-            # A task checks the count of its chunk, but an empty chunk has no task.
-            if operands is not None and 0 in part.chunks[operands[2]]:
-                _core.watch_sources(part, operands[1])
         forget_settled_origin(x)
 
 

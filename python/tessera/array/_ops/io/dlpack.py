@@ -49,8 +49,8 @@ def from_dlpack(x: Any, /, *, device: str | None = None, copy: bool | None = Non
     device : str, optional
         "cpu" asks `x` to copy its elements to main memory if they are on another device.
     copy : bool, optional
-        True copies the elements, and False forbids that. By default the result shares the memory
-        of `x` where it can, and each compute reads the current contents.
+        The elements are copied unless this is False. In that case the result shares the memory of
+        `x`, and each compute reads the current contents.
 
     Returns
     -------
@@ -72,7 +72,7 @@ def from_dlpack(x: Any, /, *, device: str | None = None, copy: bool | None = Non
         return asarray(x).copy()
     # Older producers cannot copy, so a required copy is always made here.
     data = _view_capsule(_request_capsule(x, device, None if copy else copy))
-    return from_array(data.copy() if copy else data)
+    return from_array(data, copy=copy is not False)
 
 
 def to_capsule(

@@ -12,11 +12,12 @@ import numpy as np
 from tessera import _core
 from tessera._graph.sources import Sources
 from tessera._runtime.sessions import current
+from tessera._serialize.tokens import with_name
 from tessera._util import shared_files
 from tessera._util.warnings import warn, warn_unknown
 from tessera.array._base.calls import make
 from tessera.array._base.chunks import Chunks, Size, normalize, shape_of
-from tessera.array._base.dtypes import is_encoded
+from tessera.array._base.dtypes import has_native_order, is_encoded
 from tessera.array._base.record_warnings import report_source
 from tessera.array._functions.sliced import chunks_for
 from tessera.array._ops import convert
@@ -55,6 +56,7 @@ def from_array(
     getitem: Any = None,
     meta: Any = None,
     asarray: bool | None = None,
+    copy: bool | None = None,
     **unknown: Any,
 ) -> Array:
     """Wrap a NumPy array, or any object that can be sliced, in a lazy array.
@@ -68,7 +70,7 @@ def from_array(
     chunks : int, tuple, dict or str, default "auto"
         Chunk sizes, in any form that `rechunk` accepts. "auto" gives chunks of about 128 MiB.
     name : str, optional
-        Accepted for compatibility with Dask, and ignored.
+        The `name` of the result. It does not affect which arrays are equal.
     lock : bool or lock, default False
         A lock that tasks hold while they slice `x`. True creates a new one. Use it if `x` is not
         thread-safe.
@@ -78,28 +80,30 @@ def from_array(
         An example of what slicing `x` returns. If you omit it, Tessera reads an empty slice.
     asarray : bool, optional
         If true, chunks of another array type are converted with `numpy.asarray`.
+    copy : bool, optional
+        If false, an array in memory is not copied. Each compute then reads its current contents,
+        so do not change them during one.
     **unknown
         Dask's `fancy` and `inline_array` are ignored, and any other keyword causes a warning.
 
     Returns
     -------
     Array
-        An array that reads from `x`.
+        An array with the elements of `x`.
 
     Raises
     ------
     ValueError
-        If `x` is already a Tessera array.
+        If `x` is already a Tessera array, or if `copy` is false and `x` needs a copy, as a list does.
 
     Notes
     -----
     Tessera reads most arrays of zarr-python itself, and most datasets of h5py whose file is open
     only for reading.
 
-    Dask copies a NumPy array. Tessera does not, unless its byte order is not native or the program
-    runs under `python -m tessera`. Each compute reads the current contents of `x`, so do not change
-    them during one. Use `array` if you need a copy, as for a buffer that a loop overwrites. If you
-    wrap such a buffer again, a compute that reads the earlier array prints a warning.
+    An array in memory is copied, so you may change it afterwards. A large memory map is not copied,
+    and a compute raises ValueError if its file has changed. A store or a dataset is read at each
+    compute.
 
     Examples
     --------
@@ -120,8 +124,13 @@ def from_array(
         if (reading := offer(x, sizes)) is not None:
             report_source(x)
             warn_unknown("from_array", unknown, ("fancy", "inline_array"))
-            return reading._replace(stored=reading.stored.rechunk(sizes)).array()
-    return convert.from_array(x, chunks, name, lock, **options)
+            return with_name(reading._replace(stored=reading.stored.rechunk(sizes)).array(), name)
+    is_shared = copy is not None and not copy
+    is_swapped = isinstance(x, np.ndarray) and not has_native_order(x.dtype)
+    if is_shared and (is_swapped or isinstance(x, (list, tuple))):
+        what = "an array in the other byte order" if is_swapped else f"a {type(x).__name__}"
+        raise ValueError(f"from_array: {what} needs a copy; leave out copy=False")
+    return with_name(convert.from_array(x, chunks, name, lock, copy=not is_shared, **options), name)
 
 
 def open_store(

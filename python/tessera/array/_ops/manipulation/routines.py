@@ -12,6 +12,7 @@ import numpy as np
 from tessera import _core
 from tessera._graph.collections import ARRAYS
 from tessera._graph.layout.order import ordered
+from tessera._serialize.tokens import private
 from tessera._util.warnings import warn_unknown
 from tessera.array._base.chunk_types import is_foreign
 from tessera.array._base.chunks import axes_in
@@ -118,7 +119,7 @@ def asarray(
     order: str | None = None,
     **unknown: Any,
 ) -> Array:
-    """Convert the input to a Tessera array, without a copy if possible.
+    """Convert the input to a Tessera array.
 
     Parameters
     ----------
@@ -133,8 +134,8 @@ def asarray(
     device : str, optional
         Must be "cpu" or None.
     copy : bool, optional
-        If None, share the memory of a NumPy array where possible. If true, copy the elements, which
-        reads a file or a dataset at once. If false, raise ValueError when a copy is needed.
+        If None, copy an array in memory, as `from_array` does. If true, also read a memory map or a
+        dataset at once. If false, share the memory, or raise ValueError when a copy is needed.
     order : {"C", "F", "A", "K"}, optional
         Memory layout of the computed result. "A", "K" and None keep that of a Tessera array.
     **unknown
@@ -148,9 +149,8 @@ def asarray(
 
     Notes
     -----
-    The second parameter is `dtype`, as in NumPy; in Dask it is `allow_unknown_chunksizes`. Dask
-    copies a NumPy array, which Tessera does by default only under `python -m tessera`. `asanyarray`
-    is another name for this function.
+    The second parameter is `dtype`, as in NumPy; in Dask it is `allow_unknown_chunksizes`.
+    `asanyarray` is another name for this function.
 
     Examples
     --------
@@ -164,8 +164,8 @@ def asarray(
     a = a.to_dask_array() if is_container(a) else a
     is_read_now = copy and (isinstance(a, np.memmap) or is_sliced_lazily(a))
     if is_read_now and not isinstance(a, ARRAYS) and not is_foreign(a):
-        a, copy = np.array(a, dtype), None
-    made = converted(a, dtype, chunks=chunks, copy=copy)
+        a = private(np.array(a, dtype))
+    made = converted(a, dtype, chunks=chunks, copy=copy is None or copy)
     made = with_chunks_like(made, unknown.get("like"))
     if isinstance(a, _core.Array) and chunks != "auto":
         made = made.rechunk(chunks)
@@ -186,15 +186,14 @@ def array(
     Parameters
     ----------
     x : array_like
-        Anything that `asarray` accepts. Memory-mapped files and datasets are not copied, and stay
-        lazy.
+        Anything that `asarray` accepts. Large memory maps and datasets are not copied, as in
+        `from_array`.
     dtype : dtype, optional
         Dtype of the result. The default is that of the input.
     ndmin : int, default 0
         Minimum number of axes. Axes of length 1 are added at the front to reach it.
     copy : bool or None, default True
-        If None, share the memory of a NumPy array where possible. If false, raise ValueError when a
-        copy is needed.
+        If false, share the memory of a NumPy array, or raise ValueError when a copy is needed.
     like : array_like, optional
         An array whose type of chunks the result gets, such as a sparse array.
     order : {"C", "F", "A", "K"}, optional
@@ -215,7 +214,7 @@ def array(
     >>> x.compute()
     array([0, 1, 2])
     """
-    found = with_chunks_like(converted(x, dtype, copy=copy), like)
+    found = with_chunks_like(converted(x, dtype, copy=copy is None or copy), like)
     if ndmin and found.ndim < ndmin:
         found = found[(None,) * (ndmin - found.ndim)]
     return ordered("array", found.copy() if copy and found is x else found, order, x)

@@ -103,7 +103,7 @@ def test_a_mask_is_counted_once_and_only_for_a_size():
 
 def test_what_goes_wrong_with_a_selection_is_told():
     a = np.arange(6)
-    x = da.from_array(a, 4)
+    x = da.from_array(a, 4, copy=False)
     with pytest.raises(ValueError, match="nothing is selected"):
         x[x > 9].max().compute()
     with pytest.raises(ValueError, match=r"\(2,\) does not fit \(3,\)"):
@@ -147,13 +147,13 @@ def test_masks_of_any_density_select_and_assign_with_each_instruction_set(isa):
 @pytest.mark.parametrize("now", [0, 100, 900])
 def test_a_mask_that_changes_after_its_count_fails_the_compute(now):
     mask = np.arange(1000) < 500
-    lazy, x = da.from_array(mask, name=False), da.arange(1000.0)
+    lazy, x = da.from_array(mask, copy=False), da.arange(1000.0)
     selected, indices = x[lazy], da.flatnonzero(lazy)
     assert len(selected) == len(indices) == 500
     x[lazy] = np.arange(500)
     mask[:] = np.arange(1000) < now
     for stale in (selected, indices, x):
-        with pytest.raises(ValueError, match=f"{now} elements are selected where 500 were"):
+        with pytest.raises(ValueError, match="has changed since"):
             stale.compute()
 
 
@@ -181,7 +181,7 @@ def test_selections_of_selections_are_numpys(depth, anywhere):
 
 def test_selections_of_selections_compute_nothing_before_a_compute():
     a = np.zeros(40, int)
-    x = narrowed(da.from_array(a, 9), 4)
+    x = narrowed(da.from_array(a, 9, copy=False), 4)
     first, second = x[x >= 0][::2], (2 * x)[::2]
     a[:] = np.arange(40) ** 2
     same(first + second, 3 * narrowed(a, 4)[::2])
@@ -207,7 +207,7 @@ def test_masks_of_other_selections_are_matched_by_position():
 
 def test_a_new_selection_does_not_get_an_old_count_through_another_one(anywhere):
     a = np.arange(9)
-    x = da.from_array(a, 4)
+    x = da.from_array(a, 4, copy=False)
     mask = x > 3
     first, second = x[mask], (x + 1)[mask]
     assert len(first) == 5

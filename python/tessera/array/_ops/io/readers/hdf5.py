@@ -13,7 +13,7 @@ from tessera._util import shared_files
 from tessera._util.file_version import version_of
 from tessera._util.thresholds import threshold
 from tessera.array._functions.rereading import Condition, Rereading, files_change
-from tessera.array._ops.convert import from_array
+from tessera.array._ops.convert import as_opened
 from tessera.array._ops.io.entry import Entry, NativeDataset
 from tessera.array._ops.io.file_systems import Place, class_of, place_of
 from tessera.array._ops.io.readers.reader import Reading, array_like, require_numbers
@@ -68,7 +68,7 @@ def read_dataset(source: Any, chunks: Chunks) -> Reading:
     require(file.driver == "sec2", f"its file has the driver {file.driver!r}")
     require(not source.is_virtual and not source.external, "its elements are in other files")
     path = shared_files.absolute(file.filename)
-    rereading = Rereading(files_change([path]), partial(from_array, source))
+    rereading = Rereading(files_change([path]), partial(as_opened, source))
     with engine_may_refuse():
         entry = Entry(NativeDataset(path, None), source.name)
     is_there = version_of(path) == version_of(file.id.get_vfd_handle())

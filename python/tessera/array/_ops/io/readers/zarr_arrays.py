@@ -25,7 +25,7 @@ from tessera._util.locations import plain_directory
 from tessera.array._base.chunks import Chunks, normalize
 from tessera.array._base.record_warnings import is_writing
 from tessera.array._functions.rereading import Condition, Planning, Rereading, files_change
-from tessera.array._ops.convert import from_array
+from tessera.array._ops.convert import as_opened
 from tessera.array._ops.io.clients.zarr_config import configured_workers, require_usual, with_limits
 from tessera.array._ops.io.entry import DescribedDataset, Entry, NativeDataset
 from tessera.array._ops.io.file_systems import (
@@ -100,7 +100,7 @@ def read_table(array: Any, chunks: Chunks) -> Reading:
     assert lister is not None
     with declining("listing its chunks", ValueError, TypeError, OSError, OverflowError):
         table = lister(array)
-    rereading = Rereading(files_change(table.locations), partial(from_array, array))
+    rereading = Rereading(files_change(table.locations), partial(as_opened, array))
     return Reading(_opened(array, table, chunks), rereading)
 
 
@@ -209,5 +209,5 @@ def read_store(array: Any, chunks: Chunks) -> Reading:
         _server_of(store).require_usable(array, place)
         entry = _entry_of(_dataset_of(array, place), array.path)
     # The engine reads all irregular chunks of Zarr, so the library could only hide real damage.
-    rereading = Rereading(condition, partial(from_array, array), renew, UnsupportedError)
+    rereading = Rereading(condition, partial(as_opened, array), renew, UnsupportedError)
     return Reading(array_like(entry, array, chunks), rereading)
