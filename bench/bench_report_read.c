@@ -96,7 +96,11 @@ bench_report_read(const char *path)
     json_error_t error;
     json_t *document = json_load_file(path, 0, &error);
     if (document == NULL) {
-        fprintf(stderr, "tessera-bench: %s: %s\n", path, error.text);
+        char line[32] = "";
+        if (error.line > 0) {
+            snprintf(line, sizeof line, "line %d: ", error.line);
+        }
+        fprintf(stderr, "tessera-bench: %s: %s%s\n", path, line, error.text);
         return NULL;
     }
     const char *fault = find_fault(document);

@@ -263,8 +263,9 @@ static tess_status
 decode_irregular(const struct wanted *wanted, struct tsi_span chunk, struct tsi_error *error)
 {
     unsigned char *memory = NULL;
-    const tess_status status =
-        tsi_irregular_decode(&wanted->layout->codecs, &chunk, &memory, error);
+    const bool is_labelled = wanted->get->was_encoded && !wanted->get->is_range;
+    const tess_status status = (is_labelled ? tsi_irregular_decode_labelled : tsi_irregular_decode)(
+        &wanted->layout->codecs, &chunk, &memory, error);
     if (status == TESS_OK) {
         tsi_layout_load(wanted->layout, &wanted->part, chunk.data);
     }

@@ -57,7 +57,7 @@ runs 1 "$bench" report "$room/none.json"
 says "$room/none.json"
 echo "no JSON" >not.json
 runs 1 "$bench" report not.json
-says "not.json: "
+says "not.json: line 1: "
 echo '{"format": 2, "benches": []}' >other.json
 runs 1 "$bench" report other.json
 says "this is no document of tessera-bench"

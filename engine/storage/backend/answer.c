@@ -159,6 +159,7 @@ tsi_answer_begin(struct tsi_answer *answer, const struct tsi_answer_head *head)
     get->version = tag != NULL ? tsi_checksum(tag, strlen(tag)) : 0;
     get->date = head->date != NULL ? tsi_checksum(head->date, strlen(head->date)) : 0;
     get->is_whole = answer->code == WHOLE;
+    get->was_encoded = answer->is_encoded || names_compression(head->stored_encoding);
     get->object_bytes = head->length > 0 && !answer->is_encoded ? (uint64_t)head->length : 0;
     if (get->tag != NULL && tag != NULL && strlen(tag) < TSI_OBJECTS_TAG_MAX &&
         strncmp(tag, "W/", 2) != 0) {

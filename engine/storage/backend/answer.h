@@ -25,7 +25,8 @@ struct tsi_answer_head {
     const char *tag;
     const char *date; // Last-Modified
     const char *encoding;
-    const char *region; // x-amz-bucket-region
+    const char *stored_encoding; // of an object that Google has decoded for the answer
+    const char *region;          // x-amz-bucket-region
 };
 
 // Begin each attempt with the fields up to `plan`, and zeros.

@@ -80,6 +80,7 @@ struct tsi_get {
     // The rest is of servers. A range from 0 that may be short gets the `bytes` that there are.
     bool may_be_short;
     bool is_whole;         // the server did not heed the range
+    bool was_encoded;      // it has a Content-Encoding, which has been decoded
     uint64_t object_bytes; // 0: unknown
     uint64_t date;         // a checksum of Last-Modified; 0: unknown
 };

@@ -48,12 +48,14 @@ tsi_request_read_head(struct tsi_request *request)
     if (request->answer.code == 0) {
         tsi_curl.curl_easy_getinfo(request->easy, CURLINFO_RESPONSE_CODE, &code);
         tsi_curl.curl_easy_getinfo(request->easy, CURLINFO_CONTENT_LENGTH_DOWNLOAD_T, &length);
+        const char *stored = header_of(request, "x-goog-stored-content-encoding");
         const struct tsi_answer_head head = {.code = (int)code,
                                              .length = length,
                                              .range = header_of(request, "Content-Range"),
                                              .tag = header_of(request, "ETag"),
                                              .date = header_of(request, "Last-Modified"),
                                              .encoding = header_of(request, "Content-Encoding"),
+                                             .stored_encoding = stored,
                                              .region = header_of(request, "x-amz-bucket-region")};
         tsi_answer_begin(&request->answer, &head);
     }

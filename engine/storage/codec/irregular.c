@@ -85,6 +85,25 @@ tsi_irregular_decode(const struct tsi_codecs *codecs, struct tsi_span *chunk,
     return decode(&wide, chunk, memory, error);
 }
 
+tess_status
+tsi_irregular_decode_labelled(const struct tsi_codecs *codecs, struct tsi_span *chunk,
+                              unsigned char **memory, struct tsi_error *error)
+{
+    const int last = codecs->count - 1;
+    const enum tsi_codec_kind kind = last >= 0 ? codecs->codec[last].kind : TSI_CODEC_COUNT;
+    if (kind == TSI_CODEC_GZIP || kind == TSI_CODEC_ZLIB || kind == TSI_CODEC_ZSTD) {
+        struct tsi_codecs rest = *codecs;
+        struct tsi_span decoded = *chunk;
+        rest.count = last;
+        if (decode(&rest, &decoded, memory, nullptr) == TESS_OK) {
+            *chunk = decoded;
+            return TESS_OK;
+        }
+        tsi_free(*memory);
+    }
+    return tsi_irregular_decode(codecs, chunk, memory, error);
+}
+
 // Without a confirmation, the size is the only sign of damage. An uncompressed chunk may be padded,
 // but a few excess bytes rather mean that the index wrongly marks a compressor as skipped.
 static bool

@@ -17,6 +17,11 @@ size_t tsi_irregular_bytes_max(const struct tsi_codecs *codecs);
 tess_status tsi_irregular_decode(const struct tsi_codecs *codecs, struct tsi_span *chunk,
                                  unsigned char **memory, struct tsi_error *error);
 
+// The same for a chunk whose Content-Encoding has been decoded. Some uploaders use that header to
+// label the last codec, which then is not needed again.
+tess_status tsi_irregular_decode_labelled(const struct tsi_codecs *codecs, struct tsi_span *chunk,
+                                          unsigned char **memory, struct tsi_error *error);
+
 // The same for HDF5, where the result may have another size than a chunk. It must have the first
 // `used_bytes`, which reach to the last element that is inside of the array. HDF5 itself returns
 // uninitialized memory if it does not.

@@ -291,8 +291,9 @@ check_tree(struct tsi_hdf5_check *check, uint64_t node, struct tsi_hdf5_cursor c
         (cursor.left + check->address_bytes) / (most + 1) - check->address_bytes;
     bool is_sound = count <= most;
     tess_status status = fix_level(check, node, level);
-    for (uint64_t i = 0; i <= count && is_sound && status == TESS_OK && (is_of_group || level > 0);
-         i++) {
+    // In a node without children, even the first key may be left over from other contents.
+    const bool has_keys = count > 0 && (is_of_group || level > 0);
+    for (uint64_t i = 0; has_keys && i <= count && is_sound && status == TESS_OK; i++) {
         const uint64_t name = tsi_hdf5_take(&cursor, key_bytes);
         const uint64_t child = i < count ? tsi_hdf5_take(&cursor, check->address_bytes) : 0;
         is_sound = !cursor.is_bad && (!is_of_group || name < heap_bytes);

@@ -37,11 +37,22 @@ clear(struct tsi_text *text)
     }
 }
 
+static size_t
+line_of(const struct parser *parser, const char *place)
+{
+    size_t line = 1;
+    for (const char *at = parser->start; at < place; at++) {
+        line += *at == '\n';
+    }
+    return line;
+}
+
+// The byte is named too, because most files have only one line.
 static tess_status
 expected(const struct parser *parser, const char *what)
 {
-    return tsi_error_set(parser->error, TESS_EFORMAT, "%s is expected at byte %td", what,
-                         parser->at - parser->start);
+    return tsi_error_set(parser->error, TESS_EFORMAT, "%s is expected at byte %td, in line %zu",
+                         what, parser->at - parser->start, line_of(parser, parser->at));
 }
 
 // Returns the next character that is not white space.
@@ -260,7 +271,10 @@ note_field(struct parser *parser)
     if (strcmp(key, "refs") == 0) {
         parser->refs = inside.at;
     } else if (strcmp(key, "templates") == 0 && parser->templates == NULL) {
-        return tsi_json_parse(value, key, &parser->templates, parser->error);
+        char name[64];
+        snprintf(name, sizeof name, "the object that begins in line %zu",
+                 line_of(parser, inside.at));
+        return tsi_json_parse(value, name, &parser->templates, parser->error);
     } else if (strcmp(key, "gen") == 0 && !(take(&inside, '[') && take(&inside, ']'))) {
         return tsi_error_unsupported(parser->error, TESS_EFORMAT,
                                      "generated references are not supported");

@@ -172,6 +172,10 @@ tsi_tiff_image_read(struct tsi_libtiff_file *file, struct tsi_tiff_image *image,
         .sample_format = tsi_libtiff_u16(tiff, TIFFTAG_SAMPLEFORMAT, SAMPLEFORMAT_UINT),
         .photometric = tsi_libtiff_u16(tiff, TIFFTAG_PHOTOMETRIC, PHOTOMETRIC_MINISBLACK),
     };
+    // The specification lets a reader take samples of an undefined format for unsigned integers.
+    if (image->sample_format == SAMPLEFORMAT_VOID) {
+        image->sample_format = SAMPLEFORMAT_UINT;
+    }
     if (image->compression == NULL) {
         return tsi_error_unsupported(error, TESS_EFORMAT,
                                      "TIFF compression %d with fill order %d is not supported",

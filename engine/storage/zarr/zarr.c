@@ -5,6 +5,7 @@
 
 #include "engine/storage/zarr/zarr.h"
 
+#include <stdio.h>
 #include <string.h>
 
 #include "engine/storage/zarr/zarr_record.h"
@@ -140,6 +141,66 @@ recall(const struct tsi_zarr_node *root, const char *name)
             tsi_disk_join(key, name, keys[i], NULL) == TESS_OK ? json_object_get(all, key) : NULL;
     }
     return node_of(found);
+}
+
+static json_t *
+attributes_of(const struct tsi_zarr_node *node)
+{
+    return node->format == 3 ? json_object_get(node->document, "attributes") : node->attributes;
+}
+
+static void
+add_missing_attributes(struct tsi_zarr_node *node, const struct tsi_zarr_node *recalled)
+{
+    json_t *more = attributes_of(recalled);
+    if (recalled->format != node->format || !json_is_object(more)) {
+        return;
+    }
+    if (json_is_object(attributes_of(node))) {
+        (void)json_object_update_missing(attributes_of(node), more);
+    } else if (node->format == 3) {
+        (void)json_object_set(node->document, "attributes", more);
+    } else {
+        json_decref(node->attributes);
+        node->attributes = json_incref(more);
+    }
+}
+
+// Returns whether there is a group at `path`.
+static bool
+complete_from(const struct tsi_objects *objects, const char *path, const char *name,
+              struct tsi_zarr_node *node)
+{
+    struct tsi_location location = *objects->location;
+    location.path = path;
+    location.state = (struct tsi_file_state){};
+    struct tsi_objects around = {
+        .location = &location, .prefix = "", .access = objects->access, .task = objects->task};
+    struct tsi_zarr_node group = {};
+    const bool is_group = tsi_objects_open(&around, nullptr) == TESS_OK &&
+                          tsi_zarr_fetch(&around, "", &group, nullptr) == TESS_OK &&
+                          group.format != 0;
+    struct tsi_zarr_node recalled = recall(&group, name);
+    add_missing_attributes(node, &recalled);
+    tsi_zarr_node_fini(&recalled);
+    tsi_zarr_node_fini(&group);
+    tsi_objects_close(&around);
+    return is_group;
+}
+
+void
+tsi_zarr_complete(const struct tsi_objects *objects, struct tsi_zarr_node *node)
+{
+    const char *whole = objects->location->path;
+    char path[TSI_PATH_MAX];
+    snprintf(path, sizeof path, "%s", whole);
+    // Two slashes precede the host or the bucket of a URL.
+    for (char *end; (end = strrchr(path, '/')) != nullptr && end > path && end[-1] != '/';) {
+        *end = '\0';
+        if (!complete_from(objects, path, whole + (end - path) + 1, node)) {
+            return;
+        }
+    }
 }
 
 // Adds the members of what `group` calls `name`, by its consolidated metadata.

@@ -32,6 +32,10 @@ json_t *tsi_zarr_consolidated(const struct tsi_zarr_node *node);
 tess_status tsi_zarr_fetch(const struct tsi_objects *objects, const char *name,
                            struct tsi_zarr_node *node, struct tsi_error *error);
 
+// Adds to the array at the location of `objects` the attributes that only the consolidated metadata
+// of the groups around it has. What cannot be read adds nothing.
+void tsi_zarr_complete(const struct tsi_objects *objects, struct tsi_zarr_node *node);
+
 // As a tsi_entry_describe, in the store whose root is `root`.
 tess_status tsi_zarr_describe(const struct tsi_objects *objects, const struct tsi_zarr_node *root,
                               const char *name, struct tsi_entry *entry, struct tsi_error *error);

@@ -128,6 +128,23 @@ mark_check(const tess_task *task, const struct tsi_get *document, bool is_read)
     return tsi_checksum(words, sizeof words);
 }
 
+// The reader may have had attributes from consolidated metadata that the array itself has never
+// had. That is no change, as long as the consolidated metadata still has them.
+static tess_status
+compare_for_reading(const struct tsi_objects *objects, struct tsi_zarr_node *node,
+                    const struct tsi_layout *layout, struct tsi_error *error)
+{
+    if (tsi_zarr_compare(node, layout, &layout->shape, nullptr) == TESS_OK) {
+        return TESS_OK;
+    }
+    const struct tsi_backend *backend = tsi_backend_of(&layout->location);
+    if (backend->descend != nullptr &&
+        (layout->location.has_given_metadata || backend->is_remote)) {
+        tsi_zarr_complete(objects, node);
+    }
+    return tsi_zarr_compare(node, layout, &layout->shape, error);
+}
+
 // A reader may decode by the attributes that the array had when it was opened, so it compares
 // them too. Format 2 keeps them in a second document.
 tess_status
@@ -154,8 +171,8 @@ tsi_zarr_check_document(const struct tsi_objects *objects, const struct tsi_layo
                                 documents[i], error);
     }
     if (status == TESS_OK && !gets[0].is_missing) {
-        status =
-            tsi_zarr_compare(&node, layout, is_read ? &layout->shape : &(tess_shape){0}, error);
+        status = is_read ? compare_for_reading(objects, &node, layout, error)
+                         : tsi_zarr_compare(&node, layout, &(tess_shape){}, error);
     } else if (status == TESS_OK && is_read) {
         status = tsi_error_set(error, tsi_objects_doubt(objects),
                                "the array is gone: there is no %s", gets[0].key);

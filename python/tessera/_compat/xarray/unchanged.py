@@ -9,6 +9,7 @@ import json
 import os
 from collections.abc import Mapping
 from importlib import import_module
+from pathlib import Path
 from typing import Any
 
 import numpy as np
@@ -76,21 +77,33 @@ def _runs_within(edges: Any, length: int) -> Any:
     return runs
 
 
-def _of_zarr(array: Any, opened_shape: tuple[int, ...]) -> Description:
+def _consolidated_attributes(path: str, zarr_format: int) -> dict[str, Any]:
+    """Return the attributes that the groups around an array have in their consolidated metadata."""
+    found: dict[str, Any] = {}
+    for parent in Path(path).parents:
+        try:
+            group = import_module("zarr").open_group(parent, mode="r", zarr_format=zarr_format)
+            found |= group[str(Path(path).relative_to(parent))].attrs
+        except FileNotFoundError, KeyError, ValueError:
+            break
+    return found
+
+
+def _of_zarr(array: Any, opened_shape: tuple[int, ...], more: Mapping[str, Any]) -> Description:
     fields = array.metadata.to_dict()
     layout = {name: x for name, x in fields.items() if name not in ("shape", "attributes")}
     for name, default in ("dimension_separator", "."), ("filters", None):  # writers may omit them
         layout[name] = layout.get(name) or default
     if axes := layout.get("chunk_grid", {}).get("configuration", {}).get("chunk_shapes"):
         layout["chunk_grid"] = [len(axes), *map(_runs_within, axes, opened_shape)]
-    return _described(array.shape, layout, dict(array.attrs))
+    return _described(array.shape, layout, {**more, **array.attrs})
 
 
 class ZarrCheck:
     """Compares an array of zarr-python, which keeps its metadata, with its directory."""
 
     def __init__(self, array: Any, path: str) -> None:
-        self.path, self.then = path, _of_zarr(array, array.shape)
+        self.path, self.then = path, _of_zarr(array, array.shape, {})
         self.format = array.metadata.zarr_format
         self.accepted: object = None
 
@@ -99,10 +112,15 @@ class ZarrCheck:
             return os.path.isdir(self.path)
         try:
             stored = import_module("zarr").open_array(self.path, mode="r", zarr_format=self.format)
-            now = _of_zarr(stored, self.then[0])
+            now = _of_zarr(stored, self.then[0], {})
         except FileNotFoundError, KeyError, ValueError:  # it is no array of that format
             return False
-        return _still_holds(self.then, now)
+        if _still_holds(self.then, now):
+            return True
+        more = _consolidated_attributes(
+            self.path, self.format
+        )  # which the array may never have had
+        return _still_holds(self.then, _of_zarr(stored, self.then[0], more))
 
     def __call__(self) -> None:
         states = [version_of(f"{self.path}/{name}") for name in ARRAY_DOCUMENTS]

@@ -25,6 +25,7 @@ from tessera.array._base.chunks import (
     normalize,
     normalize_chunks,
 )
+from tessera.array._base.dtypes import dtype_of
 from tessera.array._base.encoded import encoded
 from tessera.array._base.stored_grids import Grid, clipped
 from tessera.array._ops.io.files import File, is_url, library, split_at_file
@@ -77,7 +78,7 @@ def parsed(told: dict[str, Any]) -> dict[str, Any]:
         "attrs": json.loads(told["attributes"]),
         "encoding": json.loads(told["encoding"]),
         "attr_dtypes": json.loads(told["attribute_dtypes"]),
-        "fill": np.frombuffer(fill, told["dtype"])[0] if fill else None,
+        "fill": np.frombuffer(fill, dtype_of(told["dtype"]))[0] if fill else None,
         "source": None,
         **_rectilinear(told),
     }
@@ -291,7 +292,7 @@ class Entry:
         self.members: tuple[str, ...] = told["members"]
         self.refusal: str | None = told["refusal"]
         self.time_type: str | None = told["time_type"]
-        self.dtype = None if told["dtype"] is None else np.dtype(told["dtype"])  # as it is stored
+        self.dtype = None if told["dtype"] is None else dtype_of(told["dtype"])  # as it is stored
         self.fill_value: Any = told["fill"]
         self.shape: tuple[int, ...] = told["shape"]
         self.chunks: Grid | None = told["chunks"] or None

@@ -1,6 +1,9 @@
 # SPDX-License-Identifier: Apache-2.0
 """Cases in which reading or writing a file alone would lose what another library keeps."""
 
+import subprocess
+import sys
+
 import h5py
 import netCDF4
 import numpy as np
@@ -69,3 +72,29 @@ def test_an_append_warns_of_what_a_failed_write_has_left(group, tmp_path):
     with pytest.warns(UserWarning, match="'t_incomplete'"):
         append("t", da.ones(4))
     assert set(xr.load_dataset(tmp_path / "a.nc", group=group)) == {"t", "u", "t_incomplete"}
+
+
+def test_the_unused_key_of_an_empty_old_group_may_be_anything(tmp_path):
+    with h5py.File(path := tmp_path / "a.h5", "w", libver="earliest") as file:
+        file.create_group("notes").attrs["shift"] = 3
+        file["level"] = np.arange(6.0)
+    data = bytearray(path.read_bytes())
+    data[data.index(b"TREE\0\0\0\0") + 25] = 7  # in a node of a group that has no children
+    path.write_bytes(data)
+    with h5py.File(path) as file:
+        notes = da.open_store(path)["notes"]
+        assert (list(notes), notes.attrs) == (list(file["notes"]), dict(file["notes"].attrs))
+
+
+@pytest.mark.thorough
+def test_bfloat16_is_known_before_the_program_has_imported_it(tmp_path):
+    da.to_zarr(da.arange(3).astype("bfloat16"), tmp_path / "a.zarr")
+    program = (
+        "import sys, tessera.array as da; entry = da.open_store(sys.argv[1]); "
+        "print(entry.dtype, entry.fill_value, entry.array().compute().tolist())"
+    )
+    command = [sys.executable, "-c", program, tmp_path / "a.zarr"]
+    assert subprocess.check_output(command, text=True, timeout=120).split(maxsplit=2)[::2] == [
+        "bfloat16",
+        "[0.0, 1.0, 2.0]\n",
+    ]

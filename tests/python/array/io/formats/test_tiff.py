@@ -318,3 +318,12 @@ def test_tifffile_reads_files_that_changed_after_they_were_opened(tmp_path):
         same(images, a)
         same(images[1, 2:], a[1, 2:])
         same(last, a[1])
+
+
+@pytest.mark.parametrize("options", [{}, {"compression": "zlib", "predictor": True}])
+@pytest.mark.parametrize("dtype", ["u1", "u2", "u4"])
+def test_samples_of_an_undefined_format_are_unsigned(tmp_path, dtype, options):
+    a = ~noise((32, 48), dtype)
+    tifffile.imwrite(path := tmp_path / "a.tif", a.view(dtype.replace("u", "i")), **options)
+    set_tag(path, "SampleFormat", lambda _: 4)
+    same(da.open_store(path).array(), a)

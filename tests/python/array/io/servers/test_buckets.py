@@ -13,6 +13,7 @@ import threading
 import time
 import zlib
 
+import numcodecs
 import numpy as np
 import pytest
 import tessera.array as da
@@ -529,3 +530,25 @@ def test_usual_spellings_of_addresses_and_arguments(server):
         da.from_zarr(f"{server.url}/a b", zarr_format=3)
     with pytest.raises(TypeError, match="from_zarr: unexpected keyword argument 'timeout'"):
         da.from_zarr(f"{server.url}/a b", timeout=3)
+
+
+@pytest.mark.parametrize(
+    ("name", "codec", "encode"),
+    [
+        ("gzip", numcodecs.GZip(), bytes),
+        ("gzip", numcodecs.GZip(), gzip.compress),
+        ("deflate", numcodecs.Zlib(), bytes),
+    ],
+)
+@pytest.mark.parametrize("filters", [None, [numcodecs.Shuffle(2)]])
+def test_a_content_encoding_may_label_the_codec_of_a_chunk(server, name, codec, encode, filters):
+    options = {"chunks": (5, 3), "compressors": codec, "filters": filters, "zarr_format": 2}
+    zarr.create_array(server.root / "labelled", data=A, **options)
+    labelled = encoding_hook(server, name, encode)
+    server.hook = lambda request: None if "/." in request.key else labelled(request)
+    x = da.from_zarr("s3://labelled")
+    same(x, A)
+    same(x[7:, 9:], A[7:, 9:])
+    (server.root / "labelled/0.0").write_bytes(codec.encode(bytes(3)))
+    with pytest.raises(ValueError, match="damaged"):
+        x.compute()

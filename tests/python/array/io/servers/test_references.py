@@ -226,3 +226,10 @@ def test_the_command_copies_references(tmp_path):
     path = saved(tmp_path / "refs.json", counting(tmp_path / "data", 3))
     subprocess.run([path_of("tessera-store"), "copy", path, tmp_path / "copy.zarr"], check=True)
     same(da.from_zarr(tmp_path / "copy.zarr", "a"), np.arange(12, dtype="i4"))
+
+
+@pytest.mark.parametrize("fault", ['"a" "b"', '"a": ["x", -1, 2]', '"templates": {"a" 1}'])
+def test_a_syntax_error_names_its_line(tmp_path, fault):
+    (path := tmp_path / "refs.json").write_text(f'{{\n ".zgroup": "{{}}",\n {fault}\n}}')
+    with pytest.raises(ValueError, match="in line 3"):
+        da.open_store(path)

@@ -1,6 +1,7 @@
 # SPDX-License-Identifier: Apache-2.0
 """Writes that are deferred, fail, meet another writer, or go over their own source."""
 
+import json
 import os
 import subprocess
 import sys
@@ -11,6 +12,7 @@ import numpy as np
 import pytest
 import tessera
 import tessera.array as da
+import xarray as xr
 import zarr
 from daemons import PATIENCE, Daemons
 from object_server import Server
@@ -399,3 +401,34 @@ def test_tasks_that_give_their_target_write_in_this_process(tmp_path, kind):
     written = da.store(da.ones((1, 7), chunks=3), target, regions=np.s_[4:5, :], **options)
     tessera.compute(list(written.to_delayed().flat), scheduler="processes")
     np.testing.assert_array_equal(target[:], np.outer(np.arange(5) == 4, np.ones(7)))
+
+
+def change_consolidated(folder, change):
+    """Change the attributes of the array `g/v` in the consolidated metadata alone."""
+    is_old = (folder / ".zmetadata").exists()
+    document = json.loads((path := folder / (".zmetadata" if is_old else "zarr.json")).read_text())
+    if is_old:
+        change(document["metadata"]["g/v/.zattrs"])
+    else:
+        change(document["consolidated_metadata"]["metadata"]["g/v"]["attributes"])
+    path.write_text(json.dumps(document))
+
+
+@pytest.mark.parametrize("version", [2, 3])
+@pytest.mark.parametrize("more", [{"scale_factor": 0.5}, {"missing_value": 3}])
+def test_an_attribute_may_be_only_in_the_consolidated_metadata(place, version, more):
+    location, folder = place
+    data = xr.Dataset({"v": ("t", np.arange(6))})
+    data.to_zarr(folder, group="g", zarr_format=version, consolidated=True)
+    change_consolidated(folder, lambda attributes: attributes.update(more))
+    options = {"group": "g", "consolidated": True}
+    expected = xr.open_zarr(folder, chunks=None, **options).v.values
+    assert expected.dtype.kind != "i"
+    options |= {"storage_options": {"anon": True}} if location.startswith("s3") else {}
+    found = xr.open_zarr(location, chunked_array_type="tessera", chunks={}, **options).v
+    for document in (folder / "g/v").glob("*[ny]"):  # so that tasks have to look at it
+        document.touch()
+    np.testing.assert_array_equal(found.values, expected)
+    data.to_zarr(folder, group="g", zarr_format=version, consolidated=True, mode="w")
+    with pytest.raises(ValueError, match="has changed since it was opened"):
+        found.compute()
