@@ -1,14 +1,21 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// Where the user's program calls the package: the innermost frame whose file is none of the
-// package. The C library keeps the text by its address, so each text is kept once, in a dict that
-// never shrinks; a program has as many as it has lines that make arrays.
+// Where the user's program calls the package: the innermost frame whose file belongs neither to the
+// package nor to another installed library, or else the innermost one outside of the package. The
+// C library keeps the text by its address, so each text is kept once, in a dict that never
+// shrinks; a program has as many as it has lines that make arrays.
 
 #include "engine/base/hash.h"
 #include "python/core/py.h"
 
 static PyObject *texts;   // text → the same text
 static PyObject *package; // the folder of the package, from this module's file
+static PyObject *owners;  // the name of a file → its `enum owner`
+
+enum owner { PROGRAM, LIBRARY, PACKAGE };
+
+// A frame that has no program among so many callers counts as the program's.
+constexpr int LIBRARY_FRAMES_MAX = 64;
 
 // Replaces the frame's location during tsi_py_site_call().
 static thread_local const char *given_site;
@@ -27,36 +34,58 @@ static struct recent {
     const char *site;
 } recents[RECENT_COUNT];
 
-// Whether `code` belongs to the package.
-static bool
-is_ours(PyObject *code)
+// A new reference to the owner of a file, or NULL with an exception.
+static PyObject *
+find_owner(PyObject *name)
 {
-    PyObject *name = tsi_py_attribute(code, &co_filename);
-    const bool ours = name != NULL && PyUnicode_Check(name) &&
-                      PyUnicode_Tailmatch(name, package, 0, PY_SSIZE_T_MAX, -1) == 1;
-    Py_XDECREF(name);
-    return ours;
+    if (PyUnicode_Tailmatch(name, package, 0, PY_SSIZE_T_MAX, -1) == 1) {
+        return PyLong_FromLong(PACKAGE);
+    }
+    PyObject *answer =
+        tsi_py_call_back("tessera._util.libraries", "is_library_file", PyTuple_Pack(1, name));
+    PyObject *owner =
+        answer != nullptr ? PyLong_FromLong(answer == Py_True ? LIBRARY : PROGRAM) : nullptr;
+    Py_XDECREF(answer);
+    return owner;
 }
 
-// A new reference to the frame of the user's call, or NULL without an exception.
+static enum owner
+owner_of(PyObject *frame)
+{
+    PyObject *code = (PyObject *)PyFrame_GetCode((PyFrameObject *)frame);
+    PyObject *name = tsi_py_attribute(code, &co_filename);
+    PyObject *owner = name != nullptr ? Py_XNewRef(PyDict_GetItemWithError(owners, name)) : nullptr;
+    if (owner == nullptr && !PyErr_Occurred() && (owner = find_owner(name)) != nullptr) {
+        (void)PyDict_SetItem(owners, name, owner);
+    }
+    const enum owner found = owner != nullptr ? (enum owner)PyLong_AsLong(owner) : PROGRAM;
+    Py_XDECREF(owner);
+    Py_XDECREF(name);
+    Py_DECREF(code);
+    return found;
+}
+
+// A new reference to the frame of the user's call, or NULL.
 static PyObject *
 find_frame(void)
 {
-    PyObject *frame = (PyObject *)PyEval_GetFrame();
-    Py_XINCREF(frame);
-    while (frame != NULL && frame != Py_None) {
-        PyObject *code = (PyObject *)PyFrame_GetCode((PyFrameObject *)frame);
-        const bool ours = is_ours(code);
-        Py_DECREF(code);
-        if (!ours) {
+    PyObject *frame = Py_XNewRef((PyObject *)PyEval_GetFrame());
+    PyObject *innermost = nullptr; // of the libraries
+    for (int count = 0; frame != nullptr && frame != Py_None && count < LIBRARY_FRAMES_MAX;) {
+        const enum owner owner = owner_of(frame);
+        if (owner == PROGRAM) {
+            Py_XDECREF(innermost);
             return frame;
+        }
+        if (owner == LIBRARY && count++ == 0) {
+            innermost = Py_NewRef(frame);
         }
         PyObject *back = tsi_py_attribute(frame, &f_back);
         Py_DECREF(frame);
         frame = back;
     }
     Py_XDECREF(frame);
-    return NULL;
+    return innermost;
 }
 
 static PyObject *
@@ -113,7 +142,7 @@ tsi_py_site(void)
     if (given_site != NULL) {
         return given_site;
     }
-    PyObject *frame = package != NULL ? find_frame() : NULL;
+    PyObject *frame = owners != nullptr ? find_frame() : nullptr;
     const char *site = frame != NULL ? site_of(frame) : NULL;
     Py_XDECREF(frame);
     PyErr_Clear();
@@ -139,6 +168,7 @@ int
 tsi_py_site_init(PyObject *folder)
 {
     texts = texts != NULL ? texts : PyDict_New();
+    owners = owners != nullptr ? owners : PyDict_New();
     package = Py_NewRef(folder);
-    return texts != NULL ? 0 : -1;
+    return texts != nullptr && owners != nullptr ? 0 : -1;
 }

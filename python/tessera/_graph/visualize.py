@@ -43,6 +43,15 @@ def _attributes(attributes: dict[str, Any] | None) -> str:
     )
 
 
+class Explanation(str):
+    """A text that a notebook shows as lines, without quotes and escapes."""
+
+    __slots__ = ()
+
+    def _repr_pretty_(self, printer: Any, is_cycle: bool) -> None:
+        printer.text(self.rstrip("\n"))
+
+
 class Plan:
     """The plan of a computation, as `visualize` returns it.
 
@@ -184,7 +193,7 @@ def explain_writes(value: Any) -> str:
     written = [_core.alias(x) for x in parts if is_expression(x)]
     for x in written:
         x._in_parts = None  # a store receives the chunks
-    return Plan(written)._explained(EXPLAIN_TEXT) + "".join(lines)
+    return Explanation(Plan(written)._explained(EXPLAIN_TEXT) + "".join(lines))
 
 
 class Graph(Plan):

@@ -3,6 +3,7 @@
 
 import re
 import subprocess
+import sys
 import xml.etree.ElementTree as ET
 
 import numpy as np
@@ -10,6 +11,7 @@ import pytest
 import tessera
 import tessera.array as da
 import xarray as xr
+from IPython.lib.pretty import pretty
 
 
 def graph_of(plan):
@@ -153,3 +155,15 @@ def test_a_selection_whose_sizes_were_computed_has_a_whole_plan():
 
     assert "compress" in text
     assert "a size is unknown" not in text
+
+
+def test_a_notebook_shows_an_explanation_as_lines():
+    x = da.ones(100, chunks=10)
+    for text in x.sum().explain(), da.store(x, np.zeros(100), compute=False).explain():
+        assert pretty(text).splitlines() == text.splitlines() and len(text.splitlines()) > 1
+
+
+def test_an_explanation_names_the_line_that_has_called_a_library():
+    x = xr.DataArray(da.random.random((6, 4), chunks=2), dims=["time", "site"])
+    plan, line = (x - x.mean("time")).data.explain(), sys._getframe().f_lineno
+    assert f"test_visualize.py:{line}" in plan and "site-packages" not in plan

@@ -355,7 +355,9 @@ def explain(self: Array, optimize_graph: bool = True) -> str:
     >>> "tasks" in da.ones(100, chunks=10).sum().explain()
     True
     """
-    return explained(in_parts(expression_of(self, "explain")), optimize_graph)
+    from tessera._graph.visualize import Explanation
+
+    return Explanation(explained(in_parts(expression_of(self, "explain")), optimize_graph))
 
 
 def to_npy(self: Array, path: str | os.PathLike[str], quick: bool = False) -> None:
