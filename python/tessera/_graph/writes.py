@@ -127,11 +127,11 @@ def perform(write: Write, *targets: Any) -> Any:
     return deferred(write, *targets).compute()
 
 
-def deferred(write: Write, *targets: Any) -> Delayed:
+def deferred(write: Write, *targets: Any, kind: type[Delayed] = Delayed) -> Delayed:
     """Return a delayed value whose computation performs the write."""
     if (retries := annotated_retries()) is not None:
         write.retries = retries
-    return Delayed(perform, write, *targets)
+    return kind(perform, write, *targets)
 
 
 def carrying(later: Delayed, transaction: Transaction) -> Delayed:

@@ -53,6 +53,8 @@ class DeferredWrites:
             writes = []
         self._writes.update(dict.fromkeys(identities, writes))
         self._awaited[id(writes)] = identities
+        if type(value).__name__ == "DeferredStores":  # which the program may also unpack
+            self.add(list(value), list(writes))
 
     def follow(self, call: Call, value: Any) -> Any:
         """Note which futures and persisted collections in the value of a call stand for writes.

@@ -127,13 +127,14 @@ def test_a_deferred_write_is_one_result_however_it_is_computed():
         plain().compute(), named().compute()
         dask.compute(plain(), {"sum": x.sum(), "writes": [named()]})
         da.store([x, x], [np.zeros(x.shape), np.zeros(x.shape)], True, None, False)
+        dask.compute(*da.store([x + 1, x + 2], [np.zeros(x.shape), np.zeros(x.shape)], compute=False))
         dask.persist(plain())[0].compute(), named().persist().compute()
         with Client(processes=False, dashboard_address=None) as client:
             client.compute(client.persist(plain())).result()
             client.gather(client.compute([plain(), named()]))
     """)
     assert status == EQUAL, report
-    assert "12 results: 12 equal" in report
+    assert "14 results: 14 equal" in report
 
 
 def test_a_deferred_write_hides_no_other_result():

@@ -57,6 +57,11 @@ def is_scipy(x: Any) -> bool:
     return isinstance(x, _scipy_classes())
 
 
+def is_frame(x: Any) -> bool:
+    """Whether `x` is a data frame or a series of pandas."""
+    return isinstance(x, (_loaded_class("pandas", "DataFrame"), _loaded_class("pandas", "Series")))
+
+
 def is_operand_type(kind: type) -> bool:
     """Whether operators split arrays of this class into chunks, instead of deferring to them."""
     sparse = _loaded_class("sparse", "SparseArray")

@@ -27,7 +27,7 @@ from tessera._graph.expressions import zeros
 from tessera._graph.task_graph import Deferred
 from tessera._graph.tasks import ChunkIndex, chunk_task, task
 from tessera.array._base import mask_flags
-from tessera.array._base.chunk_types import as_chunk, indexed, is_foreign, joined, meta_of
+from tessera.array._base.chunk_types import as_chunk, indexed, is_foreign, is_frame, joined, meta_of
 from tessera.array._base.chunks import is_unknown, normalize_chunks
 from tessera.array._base.dtypes import dtype_name, has_native_order
 from tessera.array._base.encoded import has_fixed_size
@@ -50,6 +50,13 @@ def _assembled(counts: tuple[int, ...], dtype: Any, *blocks: Any) -> Any:
     if len(parts) > 1:
         return joined(counts, *parts)
     return parts[0].copy() if hasattr(parts[0], "copy") else parts[0]
+
+
+def _result(counts: tuple[int, ...], dtype: Any, *blocks: Any) -> Any:
+    """Join all chunks. As in Dask, data frames along the first axis give a data frame."""
+    if blocks and len(blocks) == counts[0] and all(map(is_frame, blocks)):
+        return sys.modules["pandas"].concat(blocks)
+    return _assembled(counts, dtype, *blocks)
 
 
 def _element(block: Any) -> Any:
@@ -106,7 +113,8 @@ class Backing(Tasks):
     def whole(self, *, as_array: bool = False) -> Deferred:
         grid = self.grid
         if grid.ndim or as_array:
-            return Deferred(partial(_assembled, grid.numblocks, grid.dtype), *grid.blocks())
+            join = _assembled if as_array else _result
+            return Deferred(partial(join, grid.numblocks, grid.dtype), *grid.blocks())
         return Deferred(_element, grid.block(()))
 
 

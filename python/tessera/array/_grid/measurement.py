@@ -28,7 +28,7 @@ from tessera._graph.tasks import task
 from tessera._runtime import settings
 from tessera._runtime.tickets import Promise
 from tessera._serialize.identity import unique_key
-from tessera.array._base.chunk_types import is_foreign, is_masked_array, leading, meta_of
+from tessera.array._base.chunk_types import is_foreign, is_frame, is_masked_array, leading, meta_of
 from tessera.array._base.chunks import is_unknown
 from tessera.array._base.dtypes import can_replace, cast_exactly
 from tessera.array._functions.execution import converted
@@ -85,9 +85,17 @@ class _Form(NamedTuple):
     shape: tuple[int, ...] | None
     dtype: Any = None  # unless it is simply converted to the declared one
     meta: Any = None
+    rows: int | None = None  # of a data frame or a series
 
 
 def _form_of(value: Any, ndim: int, dtype: Any) -> _Form:
+    if not is_frame(value):
+        return _form_of_array(value, ndim, dtype)
+    form = _form_of_array(value, ndim, dtype) if value.ndim == ndim else _Form(None)
+    return form._replace(rows=len(value))
+
+
+def _form_of_array(value: Any, ndim: int, dtype: Any) -> _Form:
     if is_foreign(value):
         return _Form(value.shape, None, meta_of(value, ndim, dtype))
     try:
@@ -107,8 +115,15 @@ def _as_list(*values: Any) -> list[Any]:
     return list(values)
 
 
-def _shape_of(found: tuple[int, ...] | None, declared: tuple[Any, ...]) -> tuple[int, ...]:
-    """Axes of length 1 may be missing or superfluous, and so may leading axes, as in Dask."""
+def _shape_of(form: _Form, declared: tuple[Any, ...], is_only: bool) -> tuple[int, ...]:
+    """Axes of length 1 may be missing or superfluous.
+
+    Other axes may be missing only where that cannot be a loss: in a single number, in the only
+    chunk, and in front of sizes that were not declared.
+    """
+    found = form.shape
+    if found is None and form.rows is not None and declared:
+        return form.rows, *(1 if is_unknown((n,)) else n for n in declared[1:])
     if found is None and is_unknown(declared):
         raise TypeError("a function on chunks returned no array where an unknown size was declared")
     if found is None or [n for n in found if n != 1] == [n for n in declared if n != 1]:
@@ -118,12 +133,17 @@ def _shape_of(found: tuple[int, ...] | None, declared: tuple[Any, ...]) -> tuple
             f"a function returned a chunk of shape {found} where {len(declared)} axes were "
             "declared; declare the new axes with new_axis="
         )
+    if 0 < len(found) < len(declared) and not (is_only or is_unknown(declared)):
+        raise ValueError(
+            f"a function returned a chunk of shape {found} where {declared} was declared; declare "
+            "the axes that it removes with drop_axis=, or check that it returns all of its data"
+        )
     return (1,) * (len(declared) - len(found)) + found
 
 
 def _chunks_of(grid: Grid, forms: Sequence[_Form]) -> tuple[tuple[int, ...], ...]:
     pairs = zip(forms, itertools.product(*grid.chunks), strict=True)
-    shapes = np.array([_shape_of(form.shape, declared) for form, declared in pairs], np.int64)
+    shapes = np.array([_shape_of(*pair, len(forms) == 1) for pair in pairs], np.int64)
     found = []
     for axis, count in enumerate(grid.numblocks):
         sizes = np.moveaxis(shapes[:, axis].reshape(grid.numblocks), axis, 0).reshape(count, -1)
@@ -194,5 +214,7 @@ class Measurement:
             chunks = [sizes if any(sizes) else (0,) for sizes in made.chunks]
             made = Grid(chunks, dtype, meta, made.block, [made])
         x = array_of(made, is_certain=True)
+        if all(form.rows is not None for form in forms):  # whose labels only the tasks have
+            return x
         x._alternative = None
         return with_arrays_changed(lambda part: persisted([part], how)[0], x) if is_lasting else x

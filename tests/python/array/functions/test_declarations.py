@@ -4,6 +4,7 @@
 import pickle
 
 import numpy as np
+import pandas as pd
 import pytest
 import tessera
 import tessera.array as da
@@ -153,3 +154,35 @@ def test_a_plain_target_takes_a_masked_array_only_without_gaps(dtype):
 
 def test_positional_chunks_of_a_draw_are_kept():
     assert da.random.standard_normal(6, 4).chunks == ((4, 2),)
+
+
+def peaks(block):
+    return pd.DataFrame({"height": block[block % 5 == 0], "area": block.size})
+
+
+@pytest.mark.parametrize(
+    "function", [peaks, lambda b: peaks(b).assign(kind="peak"), lambda b: peaks(b).height]
+)
+@pytest.mark.parametrize(
+    "declared",
+    [
+        {"drop_axis": 1, "dtype": float},
+        {"drop_axis": 1, "dtype": object},
+        {"drop_axis": 1, "dtype": float, "chunks": ((np.nan, np.nan),)},
+        {"dtype": float},
+    ],
+)
+def test_a_table_from_each_chunk_gives_one_table(function, declared):
+    image, blocks = np.arange(36.0).reshape(6, 6), []
+    x = da.from_array(image, (3, 6)).map_blocks(
+        lambda b: blocks.append(b) or function(b), **declared
+    )
+    expected = pd.concat([function(image[:3]), function(image[3:])])
+    assert expected.equals(x.compute()) and sum(x.size for x in blocks) == image.size
+    assert_array_equal(x.persist().compute(), expected)
+
+
+def test_a_chunk_that_lacks_a_declared_axis_is_refused():
+    movie = da.ones((3, 5, 6, 7), chunks=(1, 5, 6, 7))
+    with pytest.raises(ValueError, match=r"shape \(1, 6, 7\) where \(1, 5, 6, 7\) was declared"):
+        movie.map_blocks(lambda block: block[0, :1].copy(), dtype=float).compute()

@@ -22,7 +22,7 @@ from tessera._graph.scheduling import OPTIONS, Scheduling
 from tessera._graph.snapshots import Captured
 from tessera._graph.sources import Sources
 from tessera._graph.task_graph import TaskGraph
-from tessera._graph.writes import Write, deferred
+from tessera._graph.writes import Write, deferred, perform
 from tessera._runtime import sessions
 from tessera._runtime.limits import check_chunk_objects
 from tessera._runtime.tickets import Promise
@@ -126,6 +126,12 @@ class ObjectWrite(Write):
     def with_arrays(self, change: Callable[[Any], Any]) -> ObjectWrite:
         made = copy.copy(self)
         made.arrays = [with_arrays_changed(change, x) for x in self.arrays]
+        return made
+
+    def only(self, number: int) -> ObjectWrite:
+        """Return the write of one of the arrays, which has the same lock."""
+        made = copy.copy(self)
+        made.arrays, made.regions = [self.arrays[number]], [self.regions[number]]
         return made
 
     def less_precise_than(self, targets: Sequence[Any]) -> list[Any]:
@@ -240,6 +246,24 @@ def _target(target: Any) -> Any:
     return target if is_delayed else Captured(target, by_reference=True)
 
 
+class DeferredStores(Delayed):
+    """The write of several arrays. As in Dask, it is also a sequence with a write for each."""
+
+    __slots__ = ()
+
+    def __len__(self) -> int:
+        return len(self._call[1]) - 1
+
+    def __getitem__(self, index: Any) -> Any:
+        numbers = range(len(self))[index]
+        if isinstance(numbers, range):
+            return tuple(self[number] for number in numbers)
+        write, *targets = self._call[1]
+        made = Delayed(perform, write.snapshot.only(numbers), targets[numbers])
+        made._queued = self._queued
+        return made._shared(self._identity, numbers)
+
+
 def store(
     sources: Any,
     targets: Any,
@@ -279,6 +303,7 @@ def store(
     -------
     None, Delayed, Array or tuple of Array
         Arrays if `return_stored` is true. Otherwise None, or a delayed write if `compute` is false.
+        That of a sequence of arrays can also be unpacked into a delayed write for each.
 
     Notes
     -----
@@ -318,7 +343,7 @@ def store(
     wrapped = list(map(_target, targets))
     are_known = all(isinstance(target, Captured) for target in wrapped)
     bound = write.bound(*targets) if are_known else None  # which validates them
-    later = deferred(write, *wrapped)
+    later = deferred(write, *wrapped, kind=Delayed if is_single else DeferredStores)
     if compute:
         later.compute(**options)
     if bound is None or not return_stored:

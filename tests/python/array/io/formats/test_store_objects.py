@@ -166,3 +166,20 @@ def test_a_deferred_overwrite_keeps_the_old_array_until_it_succeeds(tmp_path, an
         [x.to_zarr(p, overwrite=True, compute=False) for x, p in zip((b, a), paths, strict=True)]
     )
     same([zarr.open_array(path)[...] for path in paths], [DATA + 1, DATA])
+
+
+def test_deferred_stores_can_be_computed_together_or_one_by_one():
+    x = da.from_array(DATA, CHUNKS)
+    targets = [np.zeros_like(DATA), np.zeros((4, 4), int), np.zeros_like(DATA)]
+    regions = [None, np.s_[1:], None]
+    writes = da.store([x, x + 1, x + 2], targets, regions=regions, compute=False)
+    first, *others = writes
+    assert len(writes) == 3 and len(writes[1:]) == 2
+    writes[-2].compute()
+    same(targets[1][1:], DATA + 1)
+    assert not targets[0].any() and not targets[2].any()
+    tessera.compute(first, *others)
+    same(targets[::2], [DATA, DATA + 2])
+    targets[0][:] = 0
+    writes.compute()
+    same(targets[0], DATA)
