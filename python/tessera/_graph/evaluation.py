@@ -40,11 +40,14 @@ Submitted = Callable[[Any], object]
 
 def _names(tasks: Sequence[Node]) -> dict[Node, Hashable]:
     """Return the keys by which the user knows the tasks, made unique."""
-    nodes: dict[Hashable, Node] = {}
-    for node in tasks:
-        name = key_of_task(node.origin)
-        nodes[f"{name}-{node.position}" if name in nodes else name] = node
-    return {node: name for name, node in nodes.items()}
+    names = {node: key_of_task(node.origin) for node in tasks}
+    counts = Counter(names.values())
+    return {x: f"{k}-{x.origin._identity}" if counts[k] > 1 else k for x, k in names.items()}
+
+
+def _described(names: dict[Node, Hashable]) -> dict[Hashable, Any]:
+    """Return the function and the inputs of each task, for an observer."""
+    return {name: (function_of(x), list(map(names.get, x.inputs))) for x, name in names.items()}
 
 
 def _phases(tasks: Sequence[Node]) -> list[list[Node]]:
@@ -259,10 +262,7 @@ class Run:
             if self._queue:
                 stack.enter_context(self._queue.running(self._work, self._keeps_results))
             if (observer := self._how.observer) is not None:
-                names = self._names
-                tasks = {
-                    k: (function_of(x), list(map(names.get, x.inputs))) for x, k in names.items()
-                }
+                tasks = _described(self._names)
                 stack.enter_context(observer.computing(tasks, has_plan=bool(self._programs)))
             if self._listener is not None:
                 stack.enter_context(progress.redirected(self._tick))
@@ -413,6 +413,16 @@ def resolve(
         with_name(x, name)
 
 
+def _take_given_results(work: Staged, stack: contextlib.ExitStack) -> bool:
+    """Start the observer, and put the results that it supplies into the memo, if there are any."""
+    how, names = work.graph.how, _names(list(filter(_is_working, work.tasks)))
+    has_plan = any(stage.program is not None for stage in work.stages)
+    given = stack.enter_context(how.observer.started(_described(names), has_plan=has_plan))
+    found = {node.origin._identity: given[name] for node, name in names.items() if name in given}
+    how.memo.known |= {key: holding(value) for key, value in found.items()}
+    return bool(found)
+
+
 def _run(
     roots_in: Callable[[Discovery], list[Node]],
     keeps_results: bool,
@@ -420,7 +430,7 @@ def _run(
     submitted: Submitted | None = None,
 ) -> list[Any]:
     choices = Choices()
-    with _in_session(how):
+    with _in_session(how), contextlib.ExitStack() as stack:
         while True:
             queue = queue_of(how)
             work = staged(roots_in, how._replace(through=None), choices, queue, keeps_results)
@@ -432,6 +442,8 @@ def _run(
                 choices = Choices()
             elif not work.roots:
                 return []
+            elif how.observer is not None and _take_given_results(work, stack):
+                choices = Choices()
             # Nobody would see the failure of a task that is not waited for.
             elif not (
                 keeps_results

@@ -51,9 +51,14 @@ from tessera._serialize import pickling
 EXPLAIN_TEXT, EXPLAIN_DOT = 0, 1  # of tess_explain_format
 
 
+def _has_cache(how: Scheduling) -> bool:
+    return how.observer is not None and how.observer.cache is not None
+
+
 def _needs_handles(how: Scheduling) -> bool:
     """Whether a compute has to attend to the Python functions that it calls."""
     is_watched = uncorrectable or (how.memo is not None and how.memo.log is not None)
+    is_watched = is_watched or _has_cache(how)
     return bool(
         how.limit or how.processes or is_watched or with_delayed_calls or read_logs.active.get()
     )
@@ -88,19 +93,31 @@ def _refuse_repeats(handles: Sequence[Any], results: Results) -> None:
         )
 
 
+def _kernel_of(handle: Any, how: Scheduling) -> Any:
+    """Return the kernel of a function with the wrappers of this compute."""
+    kernel = handle.watched_by(how.memo)
+    is_users = len(handle.calls) == 1 or (handle.is_source and len(handle.calls) == 0)
+    if is_users and handle.source is None and how.processes is None and _has_cache(how):
+        # A result that no compute has checked must not spare another compute its check.
+        is_checked = how.memo is not None and bool(how.memo.checks_of(handle.key))
+        kernel = how.observer.cached(kernel, (handle.token, is_checked))
+    return accesses.observed(kernel)
+
+
 @contextlib.contextmanager
 def _attached(
     handles: Sequence[Any], how: Scheduling, gate: Gate | None, results: Results | None
 ) -> Iterator[None]:
     """Let the functions of a plan share delayed results and pass through `gate`."""
     results = results or Results((), how.memo and how.memo.log)
+    results.recall = how.observer.recall if _has_cache(how) else None
     sharing = [handle for handle in handles if len(handle.calls) > 1]
     if sharing and not sessions.is_local(how.session):
         if not pickling.is_open(how.session):
             _refuse_repeats(sharing, results)
         sharing = []
     place = how.session if _core.is_called_back() else None
-    kernels = {handle.token: accesses.observed(handle.watched_by(how.memo)) for handle in handles}
+    kernels = {handle.token: _kernel_of(handle, how) for handle in handles}
     try:
         for handle in handles:
             handle.running[place] = kernels[handle.token]
@@ -162,12 +179,19 @@ def _run(
     how: Scheduling,
     results: Results | None,
 ) -> Any:
-    if how.through is not None or how.observer is not None:
-        inner = how._replace(through=None, observer=None)
-        with (
-            how.observer.computing({}, has_plan=True) if how.observer else contextlib.nullcontext()
-        ):
-            return run_through(how, functools.partial(_run, start, arrays, inner, results))
+    if how.through is not None:
+        inner = how._replace(through=None)
+        return run_through(how, functools.partial(_run_here, start, arrays, inner, results))
+    with how.observer.computing({}, has_plan=True) if how.observer else contextlib.nullcontext():
+        return _run_here(start, arrays, how, results)
+
+
+def _run_here(
+    start: Callable[[_progress.Progress | None], Any],
+    arrays: Sequence[Any],
+    how: Scheduling,
+    results: Results | None,
+) -> Any:
     accesses.note_compute()
     if background.is_running() and not _core.is_called_back():
         wait_for_persists_in([one.kernel for one in handles_of(arrays, how)])

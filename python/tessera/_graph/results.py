@@ -8,11 +8,15 @@ dropped when its last reader has it.
 import math
 import threading
 from collections import ChainMap, defaultdict
-from collections.abc import Container, Hashable
+from collections.abc import Callable, Container, Hashable
+from functools import partial
 from typing import Any
 
 from tessera._graph.reuse.result_log import ResultLog
 from tessera._graph.task_graph import Calls, run_inner
+
+# Returns the result of a job, or an earlier one that it has kept under the key.
+Recall = Callable[[Hashable, Callable[[], Any]], Any]
 
 
 class Results:
@@ -25,6 +29,7 @@ class Results:
     def __init__(self, staged: Container[Hashable] = (), log: ResultLog | None = None) -> None:
         self.staged, self._log = staged, log
         self.given: dict[Hashable, Any] = {}
+        self.recall: Recall | None = None
         self.functions: set[int] = set()  # the tokens of those that are expected
         self._values: dict[Hashable, Any] = {}
         self._readers: dict[Hashable, float] = defaultdict(float)
@@ -68,7 +73,8 @@ class Results:
     def _run_once(self, calls: Calls, number: int, blocks: Any) -> bool:
         with self._running[key := calls.keys[number]]:
             if key not in self._done and (inputs := self._inputs(calls, number)) is not None:
-                self._values[key] = value = run_inner(calls, number, blocks, inputs)
+                run = partial(run_inner, calls, number, blocks, inputs)
+                self._values[key] = value = self.recall(key, run) if self.recall else run()
                 self._done.add(key)
                 if self._log is not None:
                     self._log.add_task(key, value)

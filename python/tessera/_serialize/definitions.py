@@ -102,9 +102,10 @@ def _of_alias(alias: Any) -> Reduction:
         return _alias, args
 
 
-def _singleton(key: str, kind: type, state: dict[str, Any]) -> Any:
+def _singleton(key: str, kind: Any, state: dict[str, Any]) -> Any:
     if (made := _singletons.get(key)) is None:
-        vars(made := object.__new__(kind)).update(state)
+        made = object.__new__(kind)
+        made.__dict__.update(state)
     return _singletons.setdefault(key, made)
 
 
@@ -119,7 +120,7 @@ def _of_singleton(value: Any) -> Reduction:
 
 def reduced_named(value: Any, name: str) -> Reduction | str:
     """Return the reduction of an object that asks to be pickled by a name."""
-    kind = type(value)
+    kind: Any = type(value)
     if is_importable(value, name):
         return name
     if kind is functools._lru_cache_wrapper:

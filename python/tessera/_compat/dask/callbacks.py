@@ -3,16 +3,21 @@
 
 A callback wants all tasks beforehand, but the engine's are not known until they are planned, and
 are too short to report one by one. They appear as a chain of STEPS tasks, each of which lasts until
-a further share of them is done. Python tasks appear as themselves.
+a further share of them is done. Python tasks appear as themselves, and a callback may replace them by
+values when it starts, as Dask's cache does. That cache also gets the results of the Python code
+that runs inside the engine.
 """
 
 import contextlib
+import functools
 import importlib
 import sys
 import threading
+import time
 from collections.abc import Callable, Hashable, Iterable, Iterator, Mapping
 from typing import Any
 
+from tessera._graph.reuse.result_log import ENTRY_BYTES, size_of
 from tessera._runtime import progress
 
 STEPS = 100
@@ -23,6 +28,27 @@ Tasks = Mapping[Hashable, tuple[Callable[..., Any], Iterable[Hashable]]]
 
 def engine(*previous: None) -> None:
     """The function that callbacks see for a step of the engine."""
+
+
+def _graph_of(tasks: Tasks, has_plan: bool) -> dict[Hashable, Any]:
+    graph = {key: (f, *(x for x in xs if x in tasks)) for key, (f, xs) in tasks.items()}
+    return graph | {("engine", step): (engine,) for step in range(STEPS * has_plan)}
+
+
+def _values_in(graph: Mapping[Hashable, Any], keys: Iterable[Hashable]) -> dict[Hashable, Any]:
+    """Return the entries of a graph that are no longer tasks.
+
+    None does not count. It is the result of writes, and of tasks that have run inside the engine.
+    """
+    spec, values = importlib.import_module("dask._task_spec"), {}
+    for key in keys:
+        entry = graph.get(key)
+        is_task = type(entry) is tuple and len(entry) > 0 and callable(entry[0])
+        if isinstance(entry, spec.DataNode):
+            values[key] = entry.value
+        elif not (is_task or entry is None or isinstance(entry, spec.GraphNode)):
+            values[key] = entry
+    return values
 
 
 def _initial_state(graph: Mapping[Hashable, Any]) -> dict[str, Any]:
@@ -51,33 +77,53 @@ class Observer:
         self._callbacks: list[Any] = []
         self._graph: dict[Hashable, Any] = {}
         self._state = _initial_state({})
-        self._is_open, self._step = False, STEPS
+        self._has_started = self._is_open = False
+        self._step = STEPS
+
+    @contextlib.contextmanager
+    def started(self, tasks: Tasks, *, has_plan: bool) -> Iterator[dict[Hashable, Any]]:
+        """Report the start and the end of a compute. `tasks` has their functions and inputs.
+
+        Yields the values by which the callbacks have replaced tasks. An inner block belongs to the
+        compute of the outer one.
+        """
+        if self._has_started or not (tasks or has_plan):
+            yield {}
+            return
+        self._graph = _graph_of(tasks, has_plan)
+        self._state, self._callbacks, has_failed = _initial_state({}), [], True
+        with importlib.import_module("dask.callbacks").local_callbacks(self._given) as callbacks:
+            self._has_started = True
+            try:
+                for callback in callbacks:  # only those that have started are told of the end
+                    if callback[START] is not None:
+                        callback[START](self._graph)
+                    self._callbacks.append(callback)
+                yield _values_in(self._graph, tasks)
+                has_failed = False
+            finally:
+                self._has_started = False
+                self._tell(FINISH, self._graph, self._state, has_failed)
 
     @contextlib.contextmanager
     def computing(self, tasks: Tasks, *, has_plan: bool) -> Iterator[None]:
-        """Report the start and the end of a compute. `tasks` has their functions and inputs.
-
-        An inner block belongs to the compute of the outer one.
-        """
-        if self._is_open or not (tasks or has_plan):
+        """Like `started`, but also report the progress of the tasks."""
+        if self._is_open or not (tasks or has_plan or self._has_started):
             yield
             return
-        self._graph = {k: (f, *(x for x in xs if x in tasks)) for k, (f, xs) in tasks.items()}
-        self._graph |= {("engine", step): (engine,) for step in range(STEPS * has_plan)}
-        self._state, has_failed = _initial_state(self._graph), True
-        local_callbacks = importlib.import_module("dask.callbacks").local_callbacks
-        with local_callbacks(self._given) as callbacks, progress.observed_by(self._progress):
-            self._is_open = True
+        with self.started(tasks, has_plan=has_plan), progress.observed_by(self._progress):
+            graph = _graph_of(tasks, has_plan)
+            self._graph, self._state = graph | self._graph, _initial_state(graph)
+            self._is_open, self._step = True, 0 if has_plan else STEPS
             try:
-                self._start(callbacks, has_plan)
+                self._tell(START_STATE, self._graph, self._state)
+                self._begin(("engine", self._step))
                 yield
                 self._advance(STEPS)
                 for key in list(self._state["waiting"]):  # they ran inside the engine's tasks
                     self.run(key, engine)
-                has_failed = False
             finally:
                 self._is_open = False
-                self._tell(FINISH, self._graph, self._state, has_failed)
 
     def run(self, key: Hashable, job: Callable[[], Any]) -> Any:
         """Return the result of `job`, and report it as the task `key`. Any thread may call this."""
@@ -87,15 +133,33 @@ class Observer:
             self._end(key, result)
         return result
 
-    def _start(self, callbacks: Iterable[Any], has_plan: bool) -> None:
-        self._callbacks = []
-        for callback in callbacks:  # only those that have started are told of the end
-            if callback[START] is not None:
-                callback[START](self._graph)
-            self._callbacks.append(callback)
-        self._tell(START_STATE, self._graph, self._state)
-        self._step = 0 if has_plan else STEPS
-        self._begin(("engine", self._step))
+    @property
+    def cache(self) -> Any:
+        """The store of Dask's cache, if that is among the callbacks that have started."""
+        kind = getattr(sys.modules.get("dask.cache"), "Cache", ())
+        owners = (getattr(callback[START], "__self__", None) for callback in self._callbacks)
+        return next((owner.cache for owner in owners if isinstance(owner, kind)), None)
+
+    def recall(self, key: Hashable, job: Callable[[], Any]) -> Any:
+        """Return the result of a job that runs inside the engine, from the cache if that has it."""
+        with self._lock:
+            cache = self.cache
+            if cache is not None and (value := cache.data.get(key)) is not None:
+                return value
+        start = time.perf_counter()
+        value = job()
+        if cache is not None and (size := size_of(value)) is not None:
+            cost = (time.perf_counter() - start) / (size + ENTRY_BYTES) / 1e9  # as in Dask
+            with self._lock:
+                cache.put(key, value, cost=cost, nbytes=size + ENTRY_BYTES)
+        return value
+
+    def cached(self, kernel: Any, name: Hashable) -> Any:
+        """Return the kernel of a function on chunks, with its results in the cache."""
+        import tessera.array  # noqa: F401 - before its modules
+        from tessera.array._functions.cached import run_cached
+
+        return functools.partial(run_cached, kernel, name, self.recall)
 
     def _tell(self, event: int, *args: Any) -> None:
         for callback in self._callbacks:

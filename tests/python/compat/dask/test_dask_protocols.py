@@ -9,7 +9,9 @@ import inspect
 import io
 import operator
 import pickle
+import sys
 import threading
+import types
 
 import dask
 import dask.array as da
@@ -22,6 +24,7 @@ import xarray as xr
 import zarr
 from dask.array.utils import assert_eq
 from dask.base import DaskMethodsMixin, get_scheduler
+from dask.cache import Cache
 from dask.callbacks import Callback
 from dask.diagnostics import CacheProfiler, Profiler, ProgressBar
 
@@ -286,3 +289,59 @@ def test_map_overlap_lengthens_short_chunks(sizes, depth, seen):
     x = da.ones(sum(sizes), chunks=(sizes,))
     made = x.map_overlap(lambda block: block * len(block), depth, boundary=0, dtype=float)
     np.testing.assert_array_equal(made, np.repeat(seen, seen) + 2 * depth)
+
+
+class Store:
+    """What Dask's cache needs of the package cachey."""
+
+    def __init__(self):
+        self.data = {}
+
+    def put(self, key, value, cost, nbytes):
+        self.data[key] = value
+
+
+@pytest.fixture
+def cache(monkeypatch):
+    monkeypatch.setitem(sys.modules, "cachey", types.SimpleNamespace(nbytes=sys.getsizeof))
+    with Cache(Store()) as made, dask.config.set({"optimization.fuse.active": False}):
+        yield made
+
+
+VOLUMES = np.arange(4 * 3 * 5.0).reshape(4, 3, 5)
+
+
+def volumes_by_calls(load):
+    return da.stack([da.from_delayed(dask.delayed(load)(i), (3, 5), float) for i in range(4)])
+
+
+def volumes_by_chunks(load):
+    options = {"new_axis": (1, 2), "chunks": (1, 3, 5), "meta": VOLUMES[:0]}
+    return da.arange(4, chunks=1).map_blocks(lambda i: load(int(i[0]))[None], **options)
+
+
+@pytest.mark.parametrize("make", [volumes_by_calls, volumes_by_chunks])
+def test_the_cache_keeps_a_volume_while_its_planes_are_viewed(cache, make):
+    loads = []
+    movie = make(lambda number: loads.append(number) or VOLUMES[number].copy())
+    for volume, plane in (2, 0), (2, 1), (1, 1), (2, 2), (1, 0):
+        np.testing.assert_array_equal(movie[volume, plane], VOLUMES[volume, plane])
+    np.testing.assert_array_equal(movie, VOLUMES)
+    assert loads[:2] == [2, 1] and sorted(loads) == [0, 1, 2, 3]
+
+
+def test_a_cached_result_spares_the_tasks_behind_it(cache):
+    calls = []
+    step = dask.delayed(lambda x: calls.append(x) or x + 1)
+    first = step(1)
+    second = step(first)
+    assert second.compute() == 3
+    del cache.cache.data[first.key]
+    with Recorder() as seen:
+        assert step(second).compute() == 4 and second.compute() == 3
+    assert calls == [1, 2, 3] and seen.failures == [False, False] and len(seen.totals) == 2
+
+
+def test_the_cache_knows_the_tasks_of_a_graph_by_their_keys(cache):
+    assert dask.get({"x": (abs, -1)}, "x") == cache.cache.data["x"] == 1
+    assert dask.get({"x": (divmod, 1, 0), "y": (operator.add, "x", 2)}, "y") == 3
