@@ -25,6 +25,7 @@ PACKED_ATOL = 2.0  # rounding can move a packed value to the next integer
 INDEX_STEP_SHARE = 0.25  # by which rounding may move the labels of a dimension
 OTHER_ORDER = "the same values are in another order"
 CANCELLED = "beside the larger elements, that may be rounding; --atol can allow it"
+AMPLIFIED = "in a difference of larger numbers, that may be rounding; --atol can allow it"
 NEAR_ZERO = "so near zero, that may be rounding; --atol can allow it"
 LAST_DIGIT = "rounding may have changed the last digit of the text; --atol can allow it"
 
@@ -265,6 +266,8 @@ def _by_magnitude(
         is_noise = errors.are_noise() and not found.text.startswith(OTHER_ORDER)
         allowed = Difference(tolerated=Tolerated(absolute=errors.worst))
         return allowed if is_noise else found._replace(doubt=CANCELLED)
+    if errors.may_be_amplified():
+        return found._replace(doubt=AMPLIFIED)
     return found._replace(doubt=NEAR_ZERO) if errors.may_be_all_noise() else found
 
 

@@ -46,7 +46,7 @@ class Errors:
         is_rough = self.off.errors > ROUGH * self.off.sizes
         self._rough, self._slight = self.off.where(is_rough), self.off.where(~is_rough)
         self._are_signs_random = have_signs_changed or self._rough.counts.sum() < FEW
-        self._precision = precision
+        self._have_signs_changed, self._precision = have_signs_changed, precision
         self.tolerated = float((self._sound.errors / self._sound.sizes).max(initial=0))
         # Noise can be the same in both runs, so only larger elements count as data.
         data = self._sound.where(self._sound.sizes > FEW * self.worst)
@@ -95,6 +95,16 @@ class Errors:
     def may_be_noise(self) -> bool:
         """Whether they can be rounding errors of the larger elements."""
         return self._are_below_rounding() and self._are_common()
+
+    def may_be_amplified(self) -> bool:
+        """Whether the array can be a difference of much larger numbers, such as anomalies.
+
+        Its errors then are slightly above the tolerance, and are no smaller near zero.
+        """
+        sizes = np.concatenate([self.off.sizes, self._sound.sizes])
+        limit = SPREAD * self._precision.rtol * sizes.max(where=sizes < FILL_VALUES, initial=0)
+        is_even = self._rough.errors.max(initial=0) * SPREAD >= self.worst
+        return bool(self.worst <= limit and is_even and self._have_signs_changed)
 
     def may_be_all_noise(self) -> bool:
         """Whether the whole array can be what is left of numbers that have cancelled."""

@@ -83,3 +83,11 @@ def test_the_noise_of_a_fourier_transform_is_no_difference(dtype, size, signal):
 def test_a_small_result_that_is_doubled_is_different(dtype, size):
     values = np.random.default_rng(size).normal(0, 1e-12, size).astype(dtype)
     assert verdict(values, values * 2) == "different"
+
+
+def test_anomalies_of_a_long_series_are_no_difference(dtype, size):
+    values = np.random.default_rng(size).normal(280, 1, (700, size)).astype(dtype)
+    values[:, : size // 8] = 271.35
+    first, second = values[0] - values.mean(0), values[0] - values.mean(0, "f8").astype(dtype)
+    assert verdict(first, second) != "different"
+    assert verdict(second, second * 1.001) == verdict(second, second + 0.1) == "different"
