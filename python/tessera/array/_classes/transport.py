@@ -23,6 +23,7 @@ from tessera._serialize import pickling
 from tessera._serialize.tokens import private
 from tessera._util import scoped
 from tessera.array._base.encoded import encoded, stored, with_origin
+from tessera.array._functions.known_sizes import CHANGED
 from tessera.array._functions.origins import declared_dtypes, refuse_other_dtypes
 from tessera.array._ops.convert import from_array
 
@@ -104,7 +105,7 @@ def _with_checks(x: Any) -> Any:
         if not premise.is_certain():
             premise.confirm(Scheduling(x.session))
         for check in premise.lazy_checks():
-            x = _core.routines.require(with_origin(x, None), check, "")
+            x = _core.routines.require(with_origin(x, None), check, CHANGED)
     return x
 
 

@@ -8,6 +8,7 @@ Neither costs a compute while the sources are known to be unchanged.
 The user's functions do not run again for a check. Their results are kept, or are counted in passing.
 """
 
+import contextlib
 import weakref
 from collections.abc import Callable, Sequence
 from typing import Any
@@ -28,6 +29,7 @@ from tessera._graph.reuse.premises import (
     watch,
 )
 from tessera._graph.scheduling import Scheduling, scheduling_of
+from tessera._runtime.dry_run import ComputeNeeded, dry_run, is_dry_run
 from tessera.array._base.encoded import stored, with_origin
 from tessera.array._functions.rereading import rereading_of
 from tessera.array._functions.watched import is_slicing, without_watch
@@ -36,6 +38,10 @@ CHANGED = (
     "compute: a source has changed since the size of an array was found; build that array again, "
     "or persist it before the change"
 )
+
+
+def _numbers_of(x: Any) -> Any:
+    return stored(with_origin(x, None))
 
 
 def _functions_in(arrays: Sequence[Any]) -> list[Any]:
@@ -86,7 +92,7 @@ class _SameValues(Premise):
 
     def __init__(self, state: SourceState, unwatched: Sequence[Any]) -> None:
         self._state = state
-        self._checksums = [_core.routines.checksum(stored(with_origin(x, None))) for x in unwatched]
+        self._checksums = [_core.routines.checksum(_numbers_of(x)) for x in unwatched]
         self._expected = self._computed(scheduling_of({})) if unwatched else None
 
     def _computed(self, how: Scheduling) -> list[Any]:
@@ -123,6 +129,16 @@ def note_values(outputs: Sequence[Any], inputs: Sequence[Any]) -> None:
     elif not state.is_empty and not _watch_in_loop(outputs, read):
         premises.append(_SameValues(state, ()))
     rest_on(outputs, premises)
+
+
+def built_on(build: Callable[[], Any], operands: Sequence[Any]) -> Any:
+    """Return `build()`, for which the engine may compute the operands at once."""
+    if is_dry_run():
+        return build()
+    with contextlib.suppress(ComputeNeeded):
+        return dry_run(build)
+    note_values([made := build()], operands)
+    return made
 
 
 def pass_on(outputs: Sequence[Any], inputs: Sequence[Any]) -> None:
@@ -167,7 +183,7 @@ class _Selection:
         if _core.is_in_loop(mask) and not is_read and self._state.is_current():
             watch([x], mask)
         else:
-            counts = _core.routines.selection_counts(elements, mask, axis)
+            counts = _core.routines.selection_counts(_numbers_of(elements), _numbers_of(mask), axis)
             rest_on([x], [_SameCounts(counts, x.chunks[axis], None if functions else self._state)])
 
 

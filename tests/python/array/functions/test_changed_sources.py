@@ -122,6 +122,41 @@ def test_a_selection_with_the_same_counts_has_the_new_values_after_one_pass():
     assert own.reads == len(OLD)
 
 
+@pytest.mark.parametrize("dtype", ["M8[s]", "U2", "c8", "i2,f4"])
+@pytest.mark.parametrize("call", [lambda x, mask: x[mask], lambda x, mask: np.repeat(x, mask * 2)])
+def test_the_size_of_any_dtype_is_checked(call, dtype):
+    values, own = np.arange(6).astype(dtype), Sliced(OLD)
+    result = call(da.from_array(Sliced(values), 2), da.from_array(own, 2) > 0)
+    expected = call(values, own.values > 0)
+    assert len(result) == len(expected)
+    assert_array_equal(pickle.loads(pickle.dumps(result)).compute(), expected)
+    own.values[-1] = 9
+    with pytest.raises(ValueError, match=CHANGED):
+        result.compute()
+
+
+def assigned(x, key, values):
+    x[key] = values
+    return x
+
+
+@pytest.mark.parametrize(
+    "call",
+    [
+        lambda x, by: np.insert(x, by * 2 // 2, 9),
+        lambda x, by: np.repeat(x, by),
+        lambda x, by: assigned(x, by > 0, np.arange(4)),
+    ],
+)
+def test_an_operand_that_is_computed_at_the_call_is_checked(call):
+    values, by = lent()
+    result = call(da.arange(6, chunks=2), by)[2:]
+    assert_array_equal(result.compute(), call(np.arange(6), values)[2:])
+    values[0] = 0
+    with pytest.raises(ValueError, match=CHANGED):
+        result.compute()
+
+
 def test_a_delayed_source_is_counted_in_passing():
     def load(number):
         calls.append(number)

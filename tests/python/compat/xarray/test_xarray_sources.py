@@ -321,7 +321,7 @@ def test_the_file_behind_a_source_of_from_array_is_found(tmp_path, kind):
                 "memmap": lambda: np.memmap(path, "i1", "r")[:8],
                 "class": lambda: Reader(path),
             }[kind]()
-            ds = xr.Dataset({"v": ("x", da.from_array(source, 4))})
+            ds = xr.Dataset({"v": ("x", da.from_array(source, 4, copy=False))})
         with pytest.raises(PermissionError, match="not yet been read"):
             ds.to_netcdf(path, engine="scipy")
         for _ in range(2):

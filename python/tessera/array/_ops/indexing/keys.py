@@ -4,6 +4,7 @@
 from __future__ import annotations
 
 import operator
+from functools import partial
 from typing import TYPE_CHECKING, Any
 
 import numpy as np
@@ -19,6 +20,7 @@ from tessera.array._base.shortcuts import SCALARS
 from tessera.array._chunking import selections
 from tessera.array._chunking.calls import by_rule
 from tessera.array._functions.apply import pass_on
+from tessera.array._functions.known_sizes import built_on
 from tessera.array._ops.convert import asarray, index_array
 from tessera.array._ops.manipulation.shape import INDEX_MAX
 
@@ -153,7 +155,8 @@ def _write(x: Array, key: Any, order: int, value: Any) -> None:
         value = boxed(value)
     values = _values(x, value)
     if any(map(_is_array, entries)):
-        become(x, make.setitem(x, *_advanced(x, entries, taken, order, False), values))
+        build = partial(make.setitem, x, *_advanced(x, entries, taken, order, False), values)
+        become(x, built_on(build, [one for one in entries if isinstance(one, _core.Array)]))
     else:
         become(x, make.assign(x, _basic(entries, taken), values))
 

@@ -4,6 +4,7 @@
 from __future__ import annotations
 
 import itertools
+from functools import partial
 from typing import TYPE_CHECKING, Any
 
 import numpy as np
@@ -14,6 +15,7 @@ from tessera.array._base.adapt import become
 from tessera.array._base.calls import make
 from tessera.array._base.dtypes import can_replace
 from tessera.array._chunking.selections import in_local_parts
+from tessera.array._functions.known_sizes import built_on
 from tessera.array._ops.convert import asarray, index_array
 from tessera.array._ops.elementwise.table import FUNCTIONS
 from tessera.array._ops.manipulation.shape import axis_of, moveaxis, ravel, reshape
@@ -273,7 +275,8 @@ def insert(arr: Any, obj: Any, values: Any, axis: int | None = None) -> Array:
     added = asarray(values, x.dtype)
     if indices.ndim == 0:
         added = moveaxis(added[(None,) * (x.ndim - added.ndim)], 0, axis)
-    return make.insert(x, indices, added, axis)
+    made: Array = built_on(partial(make.insert, x, indices, added, axis), [indices])
+    return made
 
 
 def _take_method(

@@ -5,6 +5,7 @@ from __future__ import annotations
 
 import itertools
 import operator
+from functools import partial
 from typing import TYPE_CHECKING, Any
 
 import numpy as np
@@ -12,6 +13,7 @@ import numpy as np
 from tessera import _core
 from tessera.array._base.calls import make
 from tessera.array._base.chunks import shape_of
+from tessera.array._functions.known_sizes import built_on
 from tessera.array._ops.convert import asarray, index_array
 from tessera.array._ops.manipulation.shape import axis_of, broadcast_to, ravel, reshape
 
@@ -221,7 +223,9 @@ def repeat(a: Any, repeats: Any, axis: int | None = None) -> Array:
     """
     x = ravel(a) if axis is None else asarray(a)
     if isinstance(repeats, _core.Array) or np.ndim(repeats) > 0:
-        return make.repeat_each(x, index_array(repeats), axis or 0)
+        times = index_array(repeats)
+        made: Array = built_on(partial(make.repeat_each, x, times, axis or 0), [times])
+        return made
     return make.repeat(x, operator.index(repeats), axis or 0)
 
 
