@@ -13,7 +13,6 @@ import numpy as np
 
 from tessera import _core
 from tessera._graph.task_graph import Deferred
-from tessera._util.warnings import warn
 
 if TYPE_CHECKING:
     from tessera.array._classes.array import Array
@@ -44,7 +43,9 @@ def reads_by_columns(function: str, x: Array, order: Any) -> bool:
     """Whether `order` reads the elements of `x` in Fortran's order."""
     letter = _checked(function, order)
     if letter in ("A", "K") and not x._is_fortran and sum(size > 1 for size in x.shape) > 1:
-        warn(f"{function}: order={order!r} means 'C' here, since this array has no memory layout")
+        raise ValueError(
+            f"{function}: order={order!r} needs a memory layout, which this array lacks; pass 'C' or 'F'"
+        )
     return letter == "F" or (letter in ("A", "K") and x._is_fortran)
 
 

@@ -137,8 +137,8 @@ def test_fortran_order_is_kept(make, anywhere):
     assert x.copy().compute().flags.c_contiguous
 
 
-def test_an_order_that_cannot_be_known_is_reported():
-    with pytest.warns(UserWarning, match="order='K' means 'C'"):
+def test_an_order_that_cannot_be_known_is_refused():
+    with pytest.raises(ValueError, match="order='K' needs a memory layout"):
         da.from_array(DATA).T.ravel("K")
     for call in (lambda: da.ones(2, order="X"), lambda: da.unravel_index([1], (2, 2), order="K")):
         with pytest.raises(ValueError, match="order"):
