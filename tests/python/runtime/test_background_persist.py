@@ -21,6 +21,15 @@ from test_served import output
 DATA = np.arange(12.0).reshape(4, 3)
 
 
+def is_late(values, timeout):
+    """Whether none of the values is finished in time."""
+    try:
+        wait(values, timeout, "FIRST_COMPLETED")
+    except TimeoutError:
+        return True
+    return False
+
+
 @pytest.fixture(autouse=True)
 def _at_once():
     with tessera.config.set({"persist.wait": False}):
@@ -60,7 +69,7 @@ def test_an_array_is_usable_before_it_is_computed(anywhere, gate, capsys):
     y = (x - x.mean(axis=0))[1:].persist()
     assert (x.shape, x.chunks, x.dtype, y.shape) == ((4, 3), ((2, 2), (2, 1)), float, (3, 3))
     assert "shape=(4, 3)" in repr(x) and x._repr_html_() and (da.ones(3) + 1).name
-    assert not wait([x, y], timeout=0.01).done
+    assert is_late([x, y], 0.01)
     gate.open()
     progress(x, y)
     assert "100% Completed" in capsys.readouterr().out and not wait([x, y], 0).not_done
@@ -81,7 +90,7 @@ def test_all_kinds_of_objects_share_one_compute(anywhere, gate):
     }
     (held,) = tessera.persist(given)
     x[...] = 0
-    assert not wait(held, timeout=0).done
+    assert is_late(held, 0)
     gate.open()
     (found,) = tessera.compute(held)
     assert found["masked"].tolist() == np.ma.masked_less(DATA, 3).tolist()
@@ -127,7 +136,7 @@ def test_an_interrupt_ends_only_the_wait(gate):
         threading.Timer(0.1, os.kill, (os.getpid(), signal.SIGINT)).start()
         (held + 1).compute()
     signal.signal(signal.SIGINT, usual)
-    assert not wait(held, 0).done
+    assert is_late(held, 0)
     gate.open()
     assert held.compute() == 2
 
@@ -148,7 +157,7 @@ def test_the_work_lasts_as_long_as_something_needs_it(anywhere, gate):
     total = x.sum()
     del x
     until(gate.count)
-    assert not wait(total, timeout=0.25).done and not have_ended()
+    assert is_late(total, 0.25) and not have_ended()
     del total
     gate.open()
     until(have_ended)

@@ -231,7 +231,8 @@ def test_waits_look_into_containers(cluster, tmp_path):
     held = client.submit(hold, str(tmp_path / "hold"))
     until((tmp_path / "hold").exists)
     futures = client.map(add, [1, 2], [10, 20])
-    assert wait({"a": [futures[0]], "b": iter(futures)}, timeout=0).not_done == set(futures)
+    with pytest.raises(TimeoutError, match="2 futures"):
+        wait({"a": [futures[0]], "b": iter(futures)}, timeout=0)
     client.cancel({"a": held})
     assert wait({"a": futures}).done == set(futures)
     assert (client.gather(set(futures)), client.gather(iter(futures))) == ({11, 22}, [11, 22])
@@ -261,8 +262,8 @@ def test_options_of_dask_do_not_reach_the_function_silently(cluster):
     for option in ({"workers": ["w"]}, {"actor": True}):
         with pytest.raises(NotImplementedError, match=next(iter(option))):
             client.submit(add, 1, 2, **option)
-    with pytest.warns(UserWarning, match="'workers' is passed to the function"):
-        assert client.submit(echo, workers=2).result() == ((), {"workers": 2})
+    with pytest.raises(TypeError, match="'workers' may be an option"):
+        client.submit(echo, workers=2)
 
 
 @pytest.mark.direct

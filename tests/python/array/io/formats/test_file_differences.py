@@ -46,16 +46,16 @@ def test_text_attributes_with_zero_bytes(tmp_path):
 
 
 @pytest.mark.parametrize("in_memory", [False, True])
-def test_to_hdf5_keeps_an_enumeration_or_warns(in_memory, tmp_path):
+def test_to_hdf5_keeps_an_enumeration(in_memory, tmp_path):
     values = np.array([0, 1, 2, 1], h5py.enum_dtype(LABELS, "u1"))
     with h5py.File(tmp_path / "from.h5", "w") as file:
         x = da.from_array(values if in_memory else file.create_dataset("x", data=values), chunks=2)
         da.to_hdf5(tmp_path / "to.h5", {"x": x, "sea": x == 1})
-        with pytest.warns(UserWarning, match="without its labels"):
-            (x + x).to_hdf5(tmp_path / "to.h5", "sum")
+        x[::-1].to_hdf5(tmp_path / "to.h5", "reversed")
     with h5py.File(tmp_path / "to.h5") as file:
         assert h5py.check_enum_dtype(file["x"].dtype) == LABELS
-        assert h5py.check_enum_dtype(file["sum"].dtype) is None
+        assert h5py.check_enum_dtype(file["reversed"].dtype) == LABELS
+        assert h5py.check_enum_dtype(file["sea"].dtype) is None
         assert_array_equal(file["x"], values)
 
 
