@@ -84,7 +84,7 @@ CALLS = [
 
 @pytest.fixture(scope="module")
 def client():
-    with Client(n_workers=1, timeout=PATIENCE, dashboard_address=None) as made:
+    with Client(n_workers=1, allow_pickle=True, timeout=PATIENCE, dashboard_address=None) as made:
         yield made
 
 

@@ -15,7 +15,15 @@ from tessera._graph.task_graph import ArrayReference, Calls, ResultReference, is
 from tessera._graph.tasks import ChunkIndex
 from tessera._util import policy
 from tessera._util.nested import mapped
-from tessera.array._base.chunk_types import ChunkType, boxed, evaluated, is_foreign, joined, nested
+from tessera.array._base.chunk_types import (
+    ChunkType,
+    boxed,
+    evaluated,
+    is_foreign,
+    is_frame,
+    joined,
+    nested,
+)
 from tessera.array._base.chunks import Chunking
 from tessera.array._base.encoded import has_fixed_size
 from tessera.array._functions.apply import Kernel, Result, Task, quietly
@@ -56,6 +64,8 @@ def _conformed(is_strict: bool, value: Any, shape: tuple[Any, ...], dtype: Any) 
 
     Anything else is left to its readers, as in Dask. If `is_strict`, objects have to fit.
     """
+    if shape and is_frame(value) and value.shape != shape:
+        return value
     is_given = value is not None  # or else the function is called for its effects
     is_checked = is_strict and is_given and not has_fixed_size(dtype) and not is_foreign(value)
     if is_checked and not isinstance(value, np.ndarray):
