@@ -5,7 +5,7 @@
 //
 //     ACQUIRE, the most leases    true, as soon as there are fewer; the lease has the call's id
 //     TRY, the most leases        the same, or false at once
-//     RELEASE, an id              whether a lease has ended; 0 stands for the oldest
+//     RELEASE, an id              whether that lease has ended
 //     COUNT, 0                    the number of leases
 //
 // A lease also ends with the connection of its caller, so leases are not in the journal. Callers
@@ -43,19 +43,12 @@ remove_lease(struct tsi_queue_name *name, size_t at)
             (name->leases.count - at) * sizeof *name->leases.items);
 }
 
-// Any caller may end the lease of another, who then ends the oldest in place of its own. But one
-// that has lost its lease with its connection must not end that of its successor.
 static bool
-release(const struct tsi_queue *queue, const struct tsi_queue_task *task, uint64_t id)
+release(struct tsi_queue_name *name, uint64_t id)
 {
-    const struct tsi_queue_peer *caller = tsi_queue_find(&queue->peers, task->watcher);
-    struct tsi_queue_name *name = task->name;
     size_t at = 0;
     while (at < name->leases.count && name->leases.items[at].id != id) {
         at++;
-    }
-    if (at == name->leases.count && (id == 0 || (caller != NULL && caller->has_leased))) {
-        at = 0;
     }
     const bool exists = at < name->leases.count;
     if (exists) {
@@ -92,7 +85,7 @@ serve(struct tsi_queue *queue, struct tsi_queue_name *name, struct tsi_queue_tas
         tsi_queue_task_end(queue, task,
                            tsi_note_failure(0, TESS_EINVAL, "it is no request for a lease"));
     } else if (request == RELEASE) {
-        answer(queue, task, TESS_VALUE_BOOL, release(queue, task, number) ? 1 : 0);
+        answer(queue, task, TESS_VALUE_BOOL, release(name, number) ? 1 : 0);
     } else if (request == COUNT) {
         answer(queue, task, TESS_VALUE_INT, (int64_t)name->leases.count);
     } else if (name->leases.count < number) {

@@ -42,10 +42,9 @@ def test_no_more_calls_hold_a_semaphore_than_it_allows(client, tmp_path, size):
 def test_a_lease_outlasts_a_call_that_succeeds(client):
     lock = Lock()
     assert client.submit(lock.acquire).result() and lock.locked()
-    with pytest.warns(UserWarning, match="another holder"):
-        lock.release()
     with pytest.raises(RuntimeError, match="too often"):
         lock.release()
+    assert lock.locked()
 
 
 def test_a_lease_ends_with_a_call_that_fails(client):
@@ -81,12 +80,17 @@ def test_a_lease_ends_with_a_function_on_chunks(client, make, end):
     lock.release()
 
 
-def test_releasing_the_lease_of_another_object_warns(client):
-    holder = Semaphore()
-    other = Semaphore(name=holder.name)
-    assert holder.acquire() and not other.acquire(timeout=0)
-    with pytest.warns(UserWarning, match="another holder"):
-        other.release()
+@pytest.mark.parametrize("make", [Lock, lambda name: Semaphore(1, name), MultiLock])
+def test_only_the_holder_releases_a_lease(client, make):
+    holder, other = make("ab"), make("ab")
+    assert holder.acquire()
+    for release in other.release, lambda: client.submit(holder.release).result():
+        with pytest.raises((RuntimeError, ValueError), match=r"too often|not yet acquired"):
+            release()
+    assert not other.acquire(timeout=0)
+    holder.release()
+    assert other.acquire(timeout=0)
+    other.release()
 
 
 def test_a_waiter_that_gives_up_takes_no_lease(client):

@@ -72,10 +72,7 @@ class Semaphore(Leased):
 
     @awaitable
     def release(self, *, asynchronous: bool | None = None) -> bool:
-        """Return a lease.
-
-        If this object holds none, the lease of another holder ends, with a warning. Dask raises
-        RuntimeError in that case.
+        """Return a lease that this object has acquired.
 
         Parameters
         ----------
@@ -91,13 +88,11 @@ class Semaphore(Leased):
         Raises
         ------
         RuntimeError
-            If no lease is held.
+            If this object holds no lease, even if another one with its name does.
         """
-        if (has_ended := self._release()) is None:
+        if not (has_ended := self._release()):
             warn(f"{type(self).__name__} {self.name!r}: the lease had ended before it was released")
-        elif not has_ended:
-            raise RuntimeError(f"Released too often: {type(self).__name__} {self.name!r}")
-        return bool(has_ended)
+        return has_ended
 
     @awaitable
     def get_value(self, *, asynchronous: bool | None = None) -> int:

@@ -11,7 +11,6 @@ from tessera import _core
 from tessera._distributed.client.named import _Shared
 from tessera._runtime import tickets, undoing
 from tessera._runtime.clock import seconds_of
-from tessera._util.warnings import warn
 
 PREFIX = "tessera.lease:"
 NAME_BYTES_MAX = 255 - len(PREFIX)
@@ -24,26 +23,22 @@ class Request(IntEnum):
     COUNT = 3
 
 
-_held: dict[tuple[str, ...], list[int]] = {}  # the ids of this process's leases, by their places
-os.register_at_fork(after_in_child=_held.clear)
-
-
 class Leased(_Shared):
     """Something of which at most `max_leases` leases exist at a time."""
 
     max_leases: int
 
     @cached_property
-    def _acquired(self) -> list[int]:
-        """The leases that this very object has acquired and not released."""
-        return []
-
-    def __getstate__(self) -> dict[str, Any]:
-        return super().__getstate__() | {"_acquired": []}
+    def _leases(self) -> dict[int, list[int]]:
+        """The leases that this very object holds, by the process, since a forked copy holds none."""
+        return {}
 
     @property
-    def _place(self) -> tuple[str, ...]:
-        return self._scheduler(), type(self).__name__, repr(self.name)
+    def _acquired(self) -> list[int]:
+        return self._leases.setdefault(os.getpid(), [])
+
+    def __getstate__(self) -> dict[str, Any]:
+        return super().__getstate__() | {"_leases": {}}
 
     def _ask(self, request: Request, number: int = 0) -> tickets.Ticket:
         def ticket(home: _core.Session, name: str) -> tickets.Ticket:
@@ -75,41 +70,29 @@ class Leased(_Shared):
             if is_last:
                 return False
         lease = _core.ticket_id(ticket.handle)
-        _held.setdefault(self._place, []).append(lease)
         self._acquired.append(lease)
         undoing.actions()[lease] = partial(self._give_back, lease)
         return True
 
     def _give_back(self, lease: int) -> None:
-        with contextlib.suppress(KeyError, ValueError, OSError):  # it has ended already
-            _held[self._place].remove(lease)
+        with contextlib.suppress(ValueError, OSError):  # it has ended already
+            self._acquired.remove(lease)
             self._ask(Request.RELEASE, lease).outcome()
-            self._acquired.remove(lease)
 
-    def _take_held(self) -> int:
-        """Remove the lease of this process that is most likely meant, and return it, or else 0."""
-        held, of_task = _held.get(self._place, []), undoing.actions()
-        for lease in sorted(held, key=lambda x: (x not in self._acquired, x not in of_task)):
-            with contextlib.suppress(ValueError):  # another thread has taken it
-                held.remove(lease)
-                of_task.pop(lease, None)
-                if not held:
-                    _held.pop(self._place, None)
-                return lease
-        return 0
-
-    def _release(self) -> bool | None:
-        """Return whether a lease has ended, or None if that of this process had ended before."""
-        lease = self._take_held()
-        has_ended: bool = self._ask(Request.RELEASE, lease).outcome()
-        if lease in self._acquired:
-            self._acquired.remove(lease)
-        elif has_ended:
-            warn(
-                f"{type(self).__name__} {self.name!r}: this object held no lease, so release() has "
-                "ended that of another holder; Dask raises RuntimeError instead"
-            )
-        return has_ended or (None if lease else False)
+    def _release(self) -> bool:
+        """End a lease of this object, and return False if it had ended before."""
+        acquired, of_task = self._acquired, undoing.actions()
+        for lease in sorted(acquired, key=lambda x: x not in of_task):
+            try:
+                acquired.remove(lease)
+            except ValueError:  # another thread has taken it
+                continue
+            of_task.pop(lease, None)
+            return bool(self._ask(Request.RELEASE, lease).outcome())
+        raise RuntimeError(
+            f"Released too often: this {type(self).__name__} holds no lease of {self.name!r}; only "
+            "the object that has acquired one can release it"
+        )
 
     def _lease_count(self) -> int:
         return int(self._ask(Request.COUNT).outcome())
