@@ -44,6 +44,7 @@
 #include "tessera/floats.h"
 #include "tessera/special.h"
 #include "tessera/choose.h"
+#include "tessera/checked.h"
 #include "tessera/reduce.h"
 #include "tessera/statistics.h"
 #include "tessera/quantile.h"

@@ -73,6 +73,7 @@ LAYERS = [
     "array._grid.rules",
     "_stored.kernels",
     "_stored.objects",
+    "_stored.tails",
     "_serialize.values",
     "base",
     "diagnostics",

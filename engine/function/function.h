@@ -49,6 +49,18 @@ tess_status tsi_function_refuse(tess_task *task);
 // Whether an input has the dtype and the sizes of the first result.
 bool tsi_function_is_like_result(const tess_task *task, const tess_box *input);
 
+// How far an input of tsi_step_broadcast() advances for each element of the result: 1 or 0. It is
+// −1 if the input does not fit the result, or has another dtype.
+static inline int64_t
+tsi_function_step(const tess_task *task, int input, tess_dtype dtype)
+{
+    const tess_box *box = &task->inputs[input];
+    return box->dtype != dtype                  ? -1
+           : box->count == task->results->count ? 1
+           : box->count == 1                    ? 0
+                                                : -1;
+}
+
 // Copies the last input to the result, as a step of a chain does if it has nothing to merge. The
 // primitive must not take strides.
 tess_status tsi_function_keep_last(tess_task *task);

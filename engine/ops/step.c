@@ -3,6 +3,7 @@
 // A step becomes a call (engine/graph/calls/call.h) in the name of the operation that is being
 // built.
 
+#include "engine/graph/arguments/broadcast.h"
 #include "engine/graph/calls/describe.h"
 #include "engine/ops/builder.h"
 
@@ -93,6 +94,29 @@ tsi_step_map(struct tsi_step step, tess_array *x)
 {
     const struct tsi_call_input input = tsi_call_chunks(x);
     return tsi_step_make(step, &input, 1);
+}
+
+tess_array *
+tsi_step_broadcast(struct tsi_builder *builder, struct tsi_step step, tess_array *const *operands,
+                   int count)
+{
+    if (!tsi_builder_operands(builder, operands, count)) {
+        return builder->failed;
+    }
+    struct tsi_grid grid;
+    struct tsi_error error;
+    const tess_status status = tsi_broadcast_grid(operands, count, 0, &grid, &error);
+    if (status != TESS_OK) {
+        return tsi_builder_fail(builder, nullptr, status, "%s", error.text);
+    }
+    struct tsi_call_input inputs[TSI_RULE_INPUTS_MAX];
+    for (int i = 0; i < count; i++) {
+        inputs[i] = tess_array_count(operands[i]) == 1
+                        ? tsi_call_whole(operands[i])
+                        : tsi_call_elements(tsi_array_rechunk(operands[i], &grid));
+    }
+    step.grid = &grid;
+    return tsi_step_make(step, inputs, count);
 }
 
 // Reads `fan_in` chunks of `x` for each chunk of `grid`, which it sets.

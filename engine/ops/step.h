@@ -24,6 +24,8 @@
     .descriptor = &tsi_##name##_descriptor, .parameters = &(const tsi_##name##_parameters){__VA_ARGS__}
 // clang-format on
 
+struct tsi_builder;
+
 struct tsi_step {
     const struct tsi_descriptor *descriptor;
     const void *parameters;
@@ -43,6 +45,11 @@ tess_array *tsi_step_make(struct tsi_step step, const struct tsi_call_input *inp
 
 // The same for one input, of which each task reads the chunk at its own position.
 tess_array *tsi_step_map(struct tsi_step step, tess_array *x);
+
+// The same for at most TSI_RULE_INPUTS_MAX operands, which are broadcast. One of a single element
+// is not repeated, so the kernel asks tsi_function_step().
+tess_array *tsi_step_broadcast(struct tsi_builder *builder, struct tsi_step step,
+                               tess_array *const *operands, int count);
 
 // Merges the chunks along `axis`, which all have one size, until at most `left` remain.
 tess_array *tsi_step_tree(struct tsi_step step, tess_array *x, int axis, int64_t left);

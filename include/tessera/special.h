@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// The error, gamma and logistic functions of scipy.special.
+// The error, gamma and logistic functions of scipy.special, and tails of distributions.
 //
 // These functions broadcast, fuse and fail like those in elementwise.h. They convert integers and
 // bool to float64, and fail with TESS_EDTYPE for complex numbers. At poles, infinities and zeros,
@@ -77,6 +77,13 @@ TESS_API tess_array *tess_xlogy(tess_array *x, tess_array *y);
 // Returns x·log(1 + y), or 0 where `x` is 0 and `y` is not NaN.
 TESS_API tess_array *tess_xlog1py(tess_array *x, tess_array *y);
 
+// Returns the probability that a χ² variate exceeds `x`, as float64. It is NaN unless `freedom` is
+// positive and finite. The compute fails with TESS_ELIMIT beyond 10¹¹ degrees of freedom.
+TESS_API tess_array *tess_chdtrc(tess_array *freedom, tess_array *x);
+
+// The same for an F variate. Both tails of Student's t are tess_fdtrc(1, freedom, t²).
+TESS_API tess_array *tess_fdtrc(tess_array *between, tess_array *within, tess_array *x);
+
 // Returns exp(x) divided by its sum over `axes`, without overflow. Fails like tess_max().
 TESS_API tess_array *tess_softmax(tess_array *x, tess_axes axes);
 
@@ -109,6 +116,8 @@ TESS_END
 #define tess_softplus(...) TESS_SITED_ARRAY((tess_softplus)(__VA_ARGS__))
 #define tess_xlogy(...) TESS_SITED_ARRAY((tess_xlogy)(TESS_OPERANDS(__VA_ARGS__)))
 #define tess_xlog1py(...) TESS_SITED_ARRAY((tess_xlog1py)(TESS_OPERANDS(__VA_ARGS__)))
+#define tess_chdtrc(...) TESS_SITED_ARRAY((tess_chdtrc)(__VA_ARGS__))
+#define tess_fdtrc(...) TESS_SITED_ARRAY((tess_fdtrc)(__VA_ARGS__))
 #define tess_softmax(...) TESS_SITED_ARRAY((tess_softmax)(TESS_ARGS_2(_, AXES, __VA_ARGS__)))
 #define tess_log_softmax(...)                                                                      \
     TESS_SITED_ARRAY((tess_log_softmax)(TESS_ARGS_2(_, AXES, __VA_ARGS__)))

@@ -108,6 +108,26 @@ TSI_BUILD(xlog1py, tess_array *x, tess_array *y)
     return times_logarithm(x, y, tess_log1p);
 }
 
+// The operands are the statistic and its degrees of freedom.
+static tess_array *
+tail(struct tsi_builder *builder, tess_array **operands, int count)
+{
+    for (int i = 0; i < count; i++) {
+        operands[i] = operand(operands[i], TESS_F64);
+    }
+    return tsi_step_broadcast(builder, (struct tsi_step){TSI_RUN(tail, 0)}, operands, count);
+}
+
+TSI_BUILD(chdtrc, tess_array *freedom, tess_array *x)
+{
+    return tail(builder, (tess_array *[]){x, freedom}, 2);
+}
+
+TSI_BUILD(fdtrc, tess_array *between, tess_array *within, tess_array *x)
+{
+    return tail(builder, (tess_array *[]){x, between, within}, 3);
+}
+
 TSI_BUILD(softmax, tess_array *x, tess_axes axes)
 {
     tess_array *wide = operand(x, x->dtype);

@@ -4,11 +4,14 @@
 
 #include "engine/ops/io/netcdf.h"
 
-#include <string.h>
+#include <float.h>
+#include <stdio.h>
 
 #include "engine/graph/lifetime/owner.h"
 #include "engine/storage/dataset.h"
 #include "engine/storage/netcdf/netcdf4_options.h"
+
+static constexpr size_t SUBJECT_BYTES = 256;
 
 tess_netcdf *
 tess_netcdf_new(tess_session *session)
@@ -63,51 +66,33 @@ fill_of(tess_session *session, const struct tsi_netcdf4_conversion *conversion)
                                (int64_t)fill.bits);
 }
 
-static tess_array *
-refuse_overflow(tess_array *stored, tess_array *is_lost, const char *name)
-{
-    const struct tsi_call_input inputs[] = {tsi_call_elements(stored), tsi_call_elements(is_lost)};
-    const struct tsi_step step = {
-        TSI_RUN(refuse_overflow, {.bytes = name, .byte_count = strlen(name)})};
-    return tsi_step_make(step, inputs, 2);
-}
-
 // The steps and their precision are those of xarray.
 static tess_array *
 convert(tess_array *x, const char *name, const tess_netcdf_options *options,
         const struct tsi_netcdf4_conversion *conversion)
 {
     tess_session *session = x->session;
-    const bool is_float = conversion->is_packed || tsi_dtype_kind(x->dtype) == TSI_KIND_FLOAT;
-    const bool may_overflow =
-        tsi_dtype_kind(conversion->dtype) != TSI_KIND_FLOAT &&
-        (is_float || tess_dtype_promote(x->dtype, conversion->dtype) != conversion->dtype);
+    const tess_dtype dtype = conversion->dtype;
+    char what[SUBJECT_BYTES];
+    (void)snprintf(what, sizeof what, "the variable '%.200s'", name);
     tess_array *y = tsi_dtype_is_half(x->dtype) ? tess_cast(x, TESS_F32) : x;
     y = options->add_offset != 0 ? tess_subtract(y, tess_scalar(session, options->add_offset)) : y;
     y = options->scale_factor != 0 ? tess_divide(y, tess_scalar(session, options->scale_factor))
                                    : y;
-    y = may_overflow && is_float ? tess_round(y) : y;
-    tess_array *cast = tess_cast(y, conversion->dtype);
-    tess_array *stored = conversion->replaces_nan
-                             ? tess_where(tess_isnan(y), fill_of(session, conversion), cast)
-                             : cast;
-    if (conversion->dtype == TESS_F32 && (x->dtype == TESS_F64 || conversion->is_packed)) {
-        return refuse_overflow(stored, tess_logical_and(tess_isinf(cast), tess_isfinite(x)), name);
+    tess_array *fill = fill_of(session, conversion);
+    if (tsi_dtype_kind(dtype) == TSI_KIND_FLOAT) {
+        if (dtype == TESS_F32 && conversion->is_packed) {
+            // Packing may itself overflow. The largest float64 is then refused in its place.
+            tess_array *is_lost = tess_logical_and(tess_isinf(y), tess_isfinite(x));
+            y = tess_where(is_lost, tess_scalar(session, DBL_MAX), tess_cast(y, TESS_F64));
+        }
+        tess_array *cast = tess_cast_checked(y, dtype, nullptr, what);
+        return conversion->replaces_nan ? tess_where(tess_isnan(cast), fill, cast) : cast;
     }
-    if (!may_overflow) {
-        return stored;
-    }
-    tess_array *is_lost = tess_not_equal(cast, y);
-    if (is_float && tess_dtype_bytes(conversion->dtype) == sizeof(int64_t)) {
-        // The comparison rounds the largest integer up to the first float that does not fit.
-        const double end = conversion->dtype == TESS_I64 ? 0x1p63 : 0x1p64;
-        is_lost = tess_logical_or(is_lost, tess_equal(y, tess_scalar(session, end)));
-    }
-    if (conversion->replaces_nan || (conversion->is_packed && options->fill_value != NULL)) {
-        is_lost = tess_logical_or(is_lost, tess_equal(cast, fill_of(session, conversion)));
-    }
-    is_lost = conversion->replaces_nan ? tess_logical_and(is_lost, tess_equal(y, y)) : is_lost;
-    return refuse_overflow(stored, is_lost, name);
+    const bool is_float = conversion->is_packed || tsi_dtype_kind(x->dtype) == TSI_KIND_FLOAT;
+    const bool has_fill =
+        conversion->replaces_nan || (conversion->is_packed && options->fill_value != nullptr);
+    return tess_cast_checked(is_float ? tess_round(y) : y, dtype, has_fill ? fill : nullptr, what);
 }
 
 static tess_array *

@@ -12,6 +12,7 @@
 #include "engine/base/number.h"
 #include "engine/graph/lifetime/lent.h"
 #include "engine/graph/session.h"
+#include "engine/ops/elementwise/checked.h"
 #include "engine/ops/io/fingerprint.h"
 #include "engine/ops/io/source.h"
 #include "engine/ops/io/store.h"
@@ -109,6 +110,26 @@ grid_of_objects(const tess_array *x, const tess_storing *storing)
     return grid;
 }
 
+// Returns `x`, whose compute fails if a codec would pack a value that does not fit. The codec
+// itself cannot tell, because it also gets the padding of chunks.
+static tess_array *
+check_packing(tess_array *x, const struct tsi_codecs *codecs)
+{
+    tess_array *y = x;
+    for (int i = 0; i < codecs->count && codecs->codec[i].kind != TSI_CODEC_DELTA; i++) {
+        const struct tsi_codec *codec = &codecs->codec[i];
+        if (codec->kind == TSI_CODEC_SCALE) {
+            y = tess_subtract(y, tsi_array_number(y, codec->offset));
+            y = tess_round(tess_multiply(y, tsi_array_number(y, codec->scale)));
+        }
+        if (codec->kind == TSI_CODEC_SCALE || codec->kind == TSI_CODEC_CAST) {
+            x = tsi_checked_unless_lost(x, y, codec->coded, "after its filters, the array");
+            y = tess_cast(y, codec->coded);
+        }
+    }
+    return x;
+}
+
 static tess_array *
 write_chunks(tess_array *x, tess_storing *storing, bool is_copy)
 {
@@ -124,8 +145,8 @@ write_chunks(tess_array *x, tess_storing *storing, bool is_copy)
     if (!tsi_builder_ok(x->session->builder, x)) {
         return x->session->builder->failed;
     }
-    const struct tsi_call_input input =
-        tsi_call_elements(tsi_array_rechunk(tess_cast(x, layout->dtype), &grid));
+    tess_array *checked = check_packing(tess_cast(x, layout->dtype), &layout->codecs);
+    const struct tsi_call_input input = tsi_call_elements(tsi_array_rechunk(checked, &grid));
     struct tsi_recipe recipe = {0};
     tsi_store_put_excerpt(&recipe, grid.ndim, storing->start, NULL);
     tsi_layout_pass(&recipe, layout);

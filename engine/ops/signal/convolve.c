@@ -15,47 +15,57 @@ struct share {
     int64_t first[TESS_NDIM_MAX];
 };
 
-static tess_array *
-in_one_call(tess_array *padded, const struct share *share, const struct tsi_grid *grid)
-{
+// The chunks of the result, and the first and the end of the elements that are no padding.
+struct frame {
+    struct tsi_grid grid;
+    int64_t inside[2 * TESS_NDIM_MAX];
+    bool skips_padding;
+};
 
+static tess_array *
+in_one_call(tess_array *padded, const struct share *share, const struct frame *frame)
+{
+    const struct tsi_grid *grid = &frame->grid;
     struct tsi_call_input inputs[] = {
         tsi_call_elements(padded), tsi_call_whole(tess_rechunk(share->weights, TESS_CHUNKS_NONE))};
     for (int a = 0; a < grid->ndim; a++) {
         inputs[0].axis[a].offset = share->first[a];
         inputs[0].axis[a].extent = tsi_array_size(share->weights, a);
     }
-    return tsi_step_make((struct tsi_step){TSI_RUN(correlate, 0), .grid = grid}, inputs, 2);
+    const struct tsi_step plain = {TSI_RUN(correlate, 0), .grid = grid};
+    const struct tsi_step skipping = {
+        TSI_RUN(correlate_padded, frame->inside, INT64_C(2) * grid->ndim), .grid = grid};
+    return tsi_step_make(frame->skips_padding ? skipping : plain, inputs, 2);
 }
 
 static tess_array *
-by_halves(tess_array *padded, struct share share, const struct tsi_grid *grid)
+by_halves(tess_array *padded, struct share share, const struct frame *frame)
 {
     tess_array *weights = share.weights;
     if (tess_array_count(weights) <= WEIGHTS_MAX) {
-        return in_one_call(padded, &share, grid);
+        return in_one_call(padded, &share, frame);
     }
     int axis = 0;
-    for (int a = 1; a < grid->ndim; a++) {
+    for (int a = 1; a < frame->grid.ndim; a++) {
         axis = tsi_array_size(weights, a) > tsi_array_size(weights, axis) ? a : axis;
     }
     const int64_t half = tsi_array_size(weights, axis) / 2;
     share.weights = tsi_array_range(weights, axis, 0, half);
-    tess_array *sum = by_halves(padded, share, grid);
+    tess_array *sum = by_halves(padded, share, frame);
     share.weights = tsi_array_range(weights, axis, half, TESS_OPEN);
     share.first[axis] += half;
-    return tess_add(sum, by_halves(padded, share, grid));
+    return tess_add(sum, by_halves(padded, share, frame));
 }
 
 static tess_array *
-of_reals(tess_array *padded, tess_array *weights, const void *grid)
+of_reals(tess_array *padded, tess_array *weights, const void *frame)
 {
-    return by_halves(padded, (struct share){.weights = weights}, grid);
+    return by_halves(padded, (struct share){.weights = weights}, frame);
 }
 
-// The result is cut by `grid`. Integers of all sizes, and bool, are summed in 64 bits.
+// Integers of all sizes, and bool, are summed in 64 bits.
 static tess_array *
-slide(tess_array *padded, tess_array *weights, const struct tsi_grid *grid)
+slide(tess_array *padded, tess_array *weights, const struct frame *frame)
 {
     if (padded->status != TESS_OK || weights->status != TESS_OK) {
         return padded->status != TESS_OK ? padded : weights;
@@ -67,7 +77,7 @@ slide(tess_array *padded, tess_array *weights, const struct tsi_grid *grid)
     const tess_dtype wide =
         tsi_dtype_kind(tsi_dtype_part(dtype)) == TSI_KIND_FLOAT ? dtype : TESS_I64;
     return tess_cast(tsi_array_by_parts(of_reals, tsi_term_cast(padded, wide),
-                                        tsi_term_cast(weights, wide), grid),
+                                        tsi_term_cast(weights, wide), frame),
                      dtype);
 }
 
@@ -75,9 +85,9 @@ slide(tess_array *padded, tess_array *weights, const struct tsi_grid *grid)
 static tess_array *
 correlate(tess_array *x, tess_array *weights, tess_convolve_mode mode, bool leans_back)
 {
-    struct tsi_grid grid = x->grid;
+    struct frame frame = {.grid = x->grid};
     tess_array *padded = x;
-    for (int a = 0; a < grid.ndim && weights->status == TESS_OK; a++) {
+    for (int a = 0; a < x->grid.ndim && weights->status == TESS_OK; a++) {
         const int64_t reach = tsi_array_size(weights, a) - 1;
         const int64_t middle = (reach + (leans_back ? 0 : 1)) / 2;
         const int64_t before = mode == TESS_CONVOLVE_FULL   ? reach
@@ -90,11 +100,14 @@ correlate(tess_array *x, tess_array *weights, tess_convolve_mode mode, bool lean
             return tsi_array_fail_shapes(
                 padded, weights, "one array must be at least as large as the other on every axis");
         }
-        if (size != grid.axis[a].size) {
-            grid.axis[a] = tsi_axis_regular(size, tsi_axis_chunk_size_max(&grid.axis[a]));
+        if (size != x->grid.axis[a].size) {
+            frame.grid.axis[a] = tsi_axis_regular(size, tsi_axis_chunk_size_max(&x->grid.axis[a]));
         }
+        frame.inside[2 * a] = before;
+        frame.inside[2 * a + 1] = before + x->grid.axis[a].size;
+        frame.skips_padding = mode != TESS_CONVOLVE_VALID;
     }
-    return slide(padded, weights, &grid);
+    return slide(padded, weights, &frame);
 }
 
 static tess_array *
@@ -146,5 +159,5 @@ TSI_BUILD(filter, tess_array *x, tess_array *weights, tess_pad_mode mode, tess_a
                      ? tess_pad_values(padded, TESS_AXIS(a), m / 2, (m - 1) / 2, mode, value, value)
                      : tess_pad(padded, TESS_AXIS(a), m / 2, (m - 1) / 2, mode);
     }
-    return slide(padded, weights, &x->grid);
+    return slide(padded, weights, &(struct frame){.grid = x->grid});
 }

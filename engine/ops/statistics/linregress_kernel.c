@@ -11,9 +11,10 @@
 #include "engine/kernel/one.h"
 #include "engine/ops/statistics/batch_kernel.h"
 #include "engine/ops/statistics/fit_kernel.h"
+#include "engine/ops/statistics/tails_kernel.h"
 #include "tessera/statistics.h"
 
-enum { INPUTS = 3, WORKSPACE_WORDS = 3, FRACTION_TERMS_MAX = 1000 };
+enum { INPUTS = 3, WORKSPACE_WORDS = 3 };
 
 // Returns 1 / B(a, ½) by an asymptotic series, after a recurrence has made `a` large enough.
 static double
@@ -29,32 +30,6 @@ inverse_beta(double a)
     return factor * sqrt(a) * tsi_one_exp(series / a);
 }
 
-// Returns the incomplete beta integral up to `x`, divided by xᵃ·(1 − x)ᵇ. The continued fraction
-// converges quickly for x < (a + 1) / (a + b + 2).
-static double
-beta_fraction(double a, double b, double x)
-{
-    double value = 1;
-    double numerator = 0; // of the previous convergent, relative to the present denominator
-    double denominator = 1;
-    for (int k = 0; k < FRACTION_TERMS_MAX; k++) {
-        const double middle = a + 2 * k + 1;
-        const double odd = -x * (a + k) * (a + b + k) / ((middle - 1) * middle);
-        const double even = x * (k + 1) * (b - k - 1) / (middle * (middle + 1));
-        const double previous = value;
-        numerator = value + odd * numerator;
-        denominator = 1 + odd * denominator;
-        const double inverse = 1 / (denominator + even);
-        value = (numerator + even * value) * inverse;
-        numerator *= inverse;
-        denominator *= inverse;
-        if (fabs(value - previous) <= 4 * DBL_EPSILON * value) {
-            break;
-        }
-    }
-    return value / a;
-}
-
 // Returns the p-value of a correlation `r` between normal samples of more than two points.
 static double
 find_pvalue(double r, double count, int alternative)
@@ -66,8 +41,9 @@ find_pvalue(double r, double count, int alternative)
     const double rest = (1 - r) * (1 + r);
     const double logarithm = rest < 0.5 ? tsi_one_log(rest) : tsi_one_log1p(-r * r);
     const double density = tsi_one_exp(a * logarithm) * fabs(r) * inverse_beta(a);
-    const double both = r * r > 1.5 / (a + 2.5) ? density * beta_fraction(a, 0.5, rest)
-                                                : 1 - density * beta_fraction(0.5, a, r * r);
+    const double both = r * r > 1.5 / (a + 2.5)
+                            ? density * tsi_tails_beta_fraction(a, 0.5, rest)
+                            : 1 - density * tsi_tails_beta_fraction(0.5, a, r * r);
     if (alternative == TESS_ALTERNATIVE_TWO_SIDED) {
         return both;
     }

@@ -26,6 +26,21 @@ class SizeError(ValueError, OverflowError):
     """A size or a number that is too large."""
 
 
+class DeclinedError(Exception):
+    """A call that may be valid, but that Tessera does not implement.
+
+    Only such calls go to Dask or NumPy. Invalid ones, and those past a limit, raise other errors.
+    """
+
+
+class DeclinedTypeError(DeclinedError, TypeError):
+    """The operation is not implemented for this dtype, or this type of chunks or argument."""
+
+
+class DeclinedValueError(DeclinedError, ValueError):
+    """The operation is not implemented for these chunks, or this value of an argument."""
+
+
 class FormatError(ValueError):
     """Stored data that the native reader refuses."""
 
@@ -108,6 +123,9 @@ NARROWER: tuple[tuple[str, str, type[Exception]], ...] = (
     ("TESS_EIO", "answered 404 NoSuchBucket", FileNotFoundError),
     ("TESS_EINVAL", ": no zarr.json, .zarray or .zgroup", MissingStoreError),
     ("TESS_EINVAL", "that does not fit the declared", TypeError),
+    ("TESS_EINVAL", "numpy.errstate asks for an error", FloatingPointError),
+    ("TESS_EDTYPE", "not defined for complex", DeclinedTypeError),
+    ("TESS_EDTYPE", " has values that do not fit ", SizeError),
     ("TESS_ECONNECT", "has written this connection file", MissingConnectionFileError),
     ("TESS_ELOST", " were lost while they ran it", WorkerLostError),
     ("TESS_ELOST", ": the function crashed worker ", WorkerLostError),

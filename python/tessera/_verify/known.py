@@ -101,7 +101,7 @@ DIFFERENCES = (
         "quantile-infinity",
         ("quantile", "nanquantile"),
         "NumPy's interpolation gives NaN for a quantile next to an infinity. Tessera gives an "
-        "element, and warns if that is infinite.",
+        "element.",
         ("dask.quantile", "dask.nanquantile", "xarray.quantile"),
         _interpolates_floats,
     ),

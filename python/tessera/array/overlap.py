@@ -16,6 +16,7 @@ from typing import TYPE_CHECKING, Any
 import numpy as np
 
 from tessera._graph.collections import arrays_of, has_grid, tasks_of
+from tessera._runtime.errors import DeclinedTypeError
 from tessera._serialize.registry import registered
 from tessera.array._base.adapt import has_mask
 from tessera.array._base.chunks import at_least, axes_in, is_unknown
@@ -199,7 +200,9 @@ def _trimmed(x: Any, margins: list[Margins]) -> Array:
     )
     if any(min(sizes) < 0 for sizes in chunks):
         raise ValueError("overlap: a chunk is smaller than the depth to trim from it")
-    if chunks != x.chunks:
+    if not all(map(sum, chunks)):  # the engine has one chunk on such an axis
+        x = x[tuple(slice(sum(sizes)) for sizes in chunks)].rechunk(chunks)
+    elif chunks != x.chunks:
         (x,) = apply(partial(_run_trim, margins), [x], [(type_of(x), chunks)])
     made: Array = x
     return made
@@ -370,7 +373,8 @@ def map_overlap(
     array([1, 2, 4, 6, 8, 4])
     """
     if not callable(func) or not args or not all(map(is_array, args)):
-        raise TypeError(
+        is_old_order = is_array(func) and bool(args) and callable(args[0])  # which Dask still takes
+        raise (DeclinedTypeError if is_old_order else TypeError)(
             "map_overlap: the positional arguments must be a function followed by arrays; pass "
             "all other arguments by keyword"
         )

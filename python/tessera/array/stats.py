@@ -2,27 +2,25 @@
 """Moments, ranks and significance tests, with the names of `dask.array.stats` and `scipy.stats`.
 
 A test returns a delayed pair of its statistic and its p-value. You can unpack the pair before you
-compute it. The statistic is computed like any array, and the p-value is derived from it. The
-t-tests and the tests of skewness and kurtosis are two-sided. SciPy is not needed.
+compute it. Both are computed like any array. The t-tests and the tests of skewness and kurtosis are
+two-sided. SciPy is not needed.
 
 The correlations and `linregress` return named tuples of lazy arrays instead.
 """
 
 from __future__ import annotations
 
-from collections.abc import Callable
 from typing import TYPE_CHECKING, Any, NamedTuple
 
 import numpy as np
 
 from tessera._graph.delayed import delayed
-from tessera.array._base.calls import number_of
+from tessera.array._base.calls import make, number_of
 from tessera.array._base.missing import explain_missing as _explain_missing
 from tessera.array._classes.dispatch import adapt as _adapt
 from tessera.array._ops.convert import asarray
 from tessera.array._ops.elementwise.table import where
 from tessera.array._ops.reduction.table import Axis, of_some
-from tessera.array._ops.statistics import tails as _tails
 from tessera.array._ops.statistics.correlation import linregress, pearsonr, rankdata, spearmanrho
 from tessera.array._ops.statistics.moments import _folded, kurtosis, moment, skew
 
@@ -82,12 +80,26 @@ def _summary(what: str, a: Any, axis: Axis, nan_policy: str = "propagate") -> tu
     return n, mean(x, axis), n * var(x, axis)
 
 
-def _judge(tail: Callable[..., float], statistic: Any, *freedoms: Any) -> Significance:
-    with np.errstate(all="ignore"):
-        return Significance(statistic, np.vectorize(tail, otypes="d")(statistic, *freedoms)[()])
+_significance = delayed(Significance, nout=2)
 
 
-_judged = delayed(_judge, nout=2)
+def _rounded(made: Any, *samples: Any) -> Any:
+    """Return doubles in the dtype of the samples, if those are shorter floats."""
+    dtypes = [x.dtype for x in samples if hasattr(x, "dtype")]
+    is_short = bool(dtypes) and all(one.kind == "f" for one in dtypes)
+    return made.astype(np.result_type(*dtypes)) if is_short else made
+
+
+def _of_student(t: Any, freedom: Any, *samples: Any) -> Any:
+    return _significance(_rounded(t, *samples), make.fdtrc(asarray(1), freedom, t * t))
+
+
+def _of_chi_square(statistic: Any, freedom: Any, *samples: Any) -> Any:
+    return _significance(_rounded(statistic, *samples), make.chdtrc(asarray(freedom), statistic))
+
+
+def _of_normal(z: Any, *samples: Any) -> Any:
+    return _significance(_rounded(z, *samples), 2 * make.ndtr(-abs(z)))
 
 
 def ttest_1samp(a: Any, popmean: Any, axis: Axis = 0, nan_policy: str = "propagate") -> Any:
@@ -122,7 +134,7 @@ def ttest_1samp(a: Any, popmean: Any, axis: Axis = 0, nan_policy: str = "propaga
     (0.0, 1.0)
     """
     n, mean, squares = _summary("ttest_1samp", a, axis, nan_policy)
-    return _judged(_tails.student, (mean - popmean) / np.sqrt(squares / (n - 1) / n), n - 1)
+    return _of_student((mean - popmean) / np.sqrt(squares / (n - 1) / n), n - 1, a)
 
 
 def ttest_rel(a: Any, b: Any, axis: Axis = 0, nan_policy: str = "propagate") -> Any:
@@ -189,7 +201,7 @@ def ttest_ind(
         of_a, of_b = squares_a / (m - 1) / m, squares_b / (n - 1) / n
         variance = of_a + of_b
         freedom = where(variance, variance**2 / (of_a**2 / (m - 1) + of_b**2 / (n - 1)), 1)
-    return _judged(_tails.student, (mean_a - mean_b) / np.sqrt(variance), freedom)
+    return _of_student((mean_a - mean_b) / np.sqrt(variance), freedom, a, b)
 
 
 def f_oneway(*samples: Any, axis: Axis = 0, nan_policy: str = "propagate") -> Any:
@@ -221,7 +233,11 @@ def f_oneway(*samples: Any, axis: Axis = 0, nan_policy: str = "propagate") -> An
     middle = sum(n * mean for n, mean, _ in groups) / total
     between = sum(n * (mean - middle) ** 2 for n, mean, _ in groups) / (len(groups) - 1)
     within = sum(squares for _, _, squares in groups) / (total - len(groups))
-    return _judged(_tails.fisher, between / within, len(groups) - 1, total - len(groups))
+    pvalue = make.fdtrc(asarray(len(groups) - 1), total - len(groups), between / within)
+    at_least_single = np.float32(0)
+    return _significance(
+        _rounded(between / within, *samples), _rounded(pvalue, *samples, at_least_single)
+    )
 
 
 def power_divergence(
@@ -265,7 +281,8 @@ def power_divergence(
     else:
         terms = 2 / (power * (power + 1)) * seen * ((seen / due) ** power - 1)
     total = terms.sum(axis)
-    return _judged(_tails.chi_square, total, terms.size // max(total.size, 1) - 1 - asarray(ddof))
+    freedom = terms.size // max(total.size, 1) - 1 - asarray(ddof)
+    return _of_chi_square(total, freedom, f_obs, f_exp)
 
 
 def chisquare(f_obs: Any, f_exp: Any = None, ddof: Any = 0, axis: Axis = 0) -> Any:
@@ -338,7 +355,7 @@ def skewtest(a: Any, axis: Axis = 0, nan_policy: str = "propagate") -> Any:
     -----
     The result is NaN for fewer than 8 observations. Dask supports only `nan_policy="propagate"`.
     """
-    return _judged(_tails.normal, _skew_score(a, axis, nan_policy))
+    return _of_normal(_skew_score(a, axis, nan_policy), a)
 
 
 def kurtosistest(a: Any, axis: Axis = 0, nan_policy: str = "propagate") -> Any:
@@ -363,7 +380,7 @@ def kurtosistest(a: Any, axis: Axis = 0, nan_policy: str = "propagate") -> Any:
     -----
     The result is NaN for fewer than 5 observations. Dask supports only `nan_policy="propagate"`.
     """
-    return _judged(_tails.normal, _kurtosis_score(a, axis, nan_policy))
+    return _of_normal(_kurtosis_score(a, axis, nan_policy))
 
 
 def normaltest(a: Any, axis: Axis = 0, nan_policy: str = "propagate") -> Any:
@@ -389,7 +406,7 @@ def normaltest(a: Any, axis: Axis = 0, nan_policy: str = "propagate") -> Any:
     The result is NaN for fewer than 8 observations. Dask supports only `nan_policy="propagate"`.
     """
     both = _skew_score(a, axis, nan_policy) ** 2 + _kurtosis_score(a, axis, nan_policy) ** 2
-    return _judged(_tails.chi_square, both, 2)
+    return _of_chi_square(both, 2)
 
 
 _explain_missing(globals(), __all__)

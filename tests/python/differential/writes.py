@@ -25,6 +25,8 @@ def dataset_to_write(case: Case, names: str = "ab") -> tuple[xr.Dataset, dict]:
                 {"dtype": "i2", "scale_factor": 0.01, "add_offset": 5.0, "_FillValue": -32768},
                 {"dtype": "i2", "scale_factor": np.float32(0.1), "_FillValue": 0},
             )
+            if encoding[name].get("scale_factor") and encoding[name]["_FillValue"] == 0:
+                values[abs(values) < 0.06] = np.nan  # Tessera refuses to pack these into 0
         elif values.dtype.kind == "M":
             encoding[name] = {"units": "seconds since 1970-01-01", "dtype": "f8"}
         dataset[name] = dims, values

@@ -158,11 +158,6 @@ DIRECT_REFERENCES = {
     "declared dtypes": _replacing(
         "biuf", r"map_blocks\(.*template=whole\(a, '\w+'\)\)$", r"\g<0>.astype(a.dtype)"
     ),
-    "saturated files": _replacing(
-        "f",
-        r"written\(a(?=.*dtype=('\w+').*scale_factor=([\d.]+))",
-        r"written(references.saturated(a, \1, \2)",
-    ),
     "saturated values": _replacing(
         "iu",
         r"(assigned\(a, .*|full_like\(a), (-?\d+\.\d+)\)$",

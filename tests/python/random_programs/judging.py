@@ -25,7 +25,7 @@ SETS_FILL_VALUE = re.compile("mask=.(filled|netcdf)|fill_value|masked_(equal|val
 CANCELLING = re.compile(r"\.(fft\.\w*fft\w?|(nan)?(std|var)|moment|cov)\(")
 TRANSFORM = re.compile(r"\.fft\.\w*fft\w?\(")
 PERTURBATIONS, NOISE_FACTOR = 8, 4
-REFUSALS = "TypeError", "NotImplementedError", "ChunkTypeError", "MaskError"
+REFUSALS = "TypeError", "NotImplementedError", "ChunkTypeError", "MaskError", "DeclinedTypeError"
 
 
 class Verdict(NamedTuple):
@@ -244,6 +244,15 @@ def _is_dtype_of_pandas(key, ours, eager, theirs):
     return is_interval and bool(theirs.error) and ours.facets[key] == "object"
 
 
+def _is_lost_by_packing(lines, ours, eager):
+    """Tessera refuses to save what the libraries would read back as another value."""
+    scale = re.search(r"written\(a.*scale_factor=([\d.]+)", lines[-1])
+    if not scale or eager.error or "SizeError: cast_checked" not in ours.error:
+        return False
+    operand = execute(lines[:-1], "numpy").result
+    return not np.allclose(eager.result, operand, 0, float(scale[1]), equal_nan=True)
+
+
 def _excuse(wrong, lines, ours):
     operand = execute(lines[:-1], "numpy").result
     for kind, corrected in excuses.corrected_programs(lines, operand):
@@ -261,6 +270,8 @@ def judge(lines, eager=None):
         return _fault(RAISES, {"numpy": eager, "tessera": ours}, "crash")
     if not (wrong := differences(ours, eager, lines)):
         return _judge_bits(lines, ours)
+    if _is_lost_by_packing(lines, ours, eager):
+        return Verdict("does not fit its packing")
     theirs = _on_dask_if_possible(lines, ours)
     if theirs.error.startswith("TooManyTasks"):
         return Verdict("too large for Dask")

@@ -40,7 +40,6 @@ __all__ = [
     "eye",
     "from_array",
     "from_zarr",
-    "frompyfunc",
     "full_like",
     "ones_like",
     "percentile",
@@ -101,12 +100,6 @@ def eye(
 ) -> Any:
     """Like tessera.array.eye, with Dask's order of parameters."""
     return da.eye(N, M, k, dtype, chunks, device=device)
-
-
-def frompyfunc(func: Any, nin: int, nout: int, *, dtype: Any = None) -> Any:
-    """Like tessera.array.frompyfunc, but the results are objects by default."""
-    objects = object if nout == 1 else [object] * nout
-    return da.frompyfunc(func, nin, nout, dtype=objects if dtype is None else dtype)
 
 
 def register_chunk_type(type: type) -> None:

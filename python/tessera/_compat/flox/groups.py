@@ -18,7 +18,6 @@ from tessera._runtime.fast_paths import require
 from tessera.array._base.calls import make
 from tessera.array._encodings import time_statistics as statistics
 from tessera.array._ops.reduction.table import STATISTICS, grouped
-from tessera.array._ops.statistics.quantile import with_infinity_warning
 
 LENGTHS_MAX = 16  # different sizes of groups that get an operation each
 CHUNK_ELEMENTS = 2**24  # of a result, unless the chunks of the operand have more
@@ -146,8 +145,7 @@ def _quantile(x: Any, codes: Any, size: int, name: str, q: Any, skips: bool) -> 
     else:
         by, axis = da.asarray(codes), x.ndim - codes.ndim
         parts = [make.groupby_quantile(x, by, axis, size, float(one), skips) for one in shares]
-        made = da.stack(parts) if np.ndim(q) else parts[0]
-        return with_infinity_warning(name, made) if name == "quantile" else made
+        return da.stack(parts) if np.ndim(q) else parts[0]
     return made if np.ndim(q) else made[0]
 
 
@@ -213,12 +211,13 @@ def _of_times(x: Any, codes: Any, size: int, func: str, options: dict[str, Any])
     if name != "mean" and (name, x.dtype.kind) != ("sum", "m"):
         raise TypeError(f"groupby: {func} is not defined for {x.dtype}")
     known = da.where(ticks == NAT, 0, ticks)
-    made = reduced(known, "sum")
-    if name == "mean":
-        count = reduced(ticks != NAT, "sum")
-        estimate = reduced(known.astype(float), "sum") / count
-        made = statistics.mean(made, estimate, count, x.dtype)
-    return (made if skips else da.where(reduced(ticks == NAT, "any"), NAT, made)).view(x.dtype)
+    made, estimate = reduced(known, "sum"), reduced(known.astype(float), "sum")
+    if not skips:
+        estimate = da.where(reduced(ticks == NAT, "any"), np.nan, estimate)
+    if name == "sum":
+        return make.time_check(made, estimate).view(x.dtype)
+    count = da.where(da.isnan(estimate), 0, reduced(ticks != NAT, "sum"))
+    return statistics.mean(made, estimate / count, count, x.dtype).view(x.dtype)
 
 
 def _of_any_dtype(x: Any, codes: Any, size: int, func: str, options: dict[str, Any]) -> Any:

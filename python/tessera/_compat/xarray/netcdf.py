@@ -36,6 +36,7 @@ from tessera.array._base.dtypes import has_native_order
 from tessera.array._base.encoded import from_stored, stored
 from tessera.array._ops.io import store as objects
 from tessera.array._ops.io.destination import FETCH_BYTES, Destination
+from tessera.array._ops.io.narrowing import cast_checked
 
 OPTIONS = {"compute", "flush", "lock", "regions"}  # those that xarray passes
 OPEN_FILES_MAX = 128  # as in xarray's cache, which serves any further files of a compute
@@ -77,7 +78,7 @@ class FileWrite(objects.ObjectWrite):
         for number in itertools.compress(itertools.count(), self._suited):
             x, dtype = arrays[number], self.arrays[number].dtype
             if x.dtype.kind == dtype.kind == "f":
-                arrays[number] = x.astype(dtype, copy=False)
+                arrays[number] = cast_checked(x, dtype, "to_netcdf: a variable")
         made.arrays = arrays
         return made
 

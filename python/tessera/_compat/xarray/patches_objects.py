@@ -17,17 +17,17 @@ from xarray.core import duck_array_ops
 
 from tessera._compat.patches import Function, wraps
 from tessera._compat.releases import internal
+from tessera._compat.xarray import packing
 from tessera._compat.xarray.patches import _is_ours, _loaded
 from tessera._compat.xarray.quantities import is_lazy_quantity
 from tessera._compat.xarray.strings import has_unknown_width
 from tessera._compat.xarray.writers.patches import WRITERS
-from tessera._graph.collections import has_grid, is_expression, lazy_variables
+from tessera._graph.collections import has_grid, lazy_variables
 from tessera._graph.compute import compute
 from tessera._graph.delayed import Delayed
 from tessera._util import policy
 from tessera._util.thresholds import threshold
 from tessera.array._base.adapt import ChunkTypeError
-from tessera.array._base.calls import make
 from tessera.array._grid.arrays import starts_with_date
 from tessera.array._ops.convert import is_of_numbers
 
@@ -87,21 +87,22 @@ def _encode(usual: Function, /, var: Any, *args: Any, **keywords: Any) -> Any:
     return encoded
 
 
+@wraps("xarray.coding.variables:CFMaskCoder.encode")
+def _fill_for_file(usual: Function, /, self: Any, variable: Any, name: Any = None) -> Any:
+    """A value must not become the fill value."""
+    encoded = usual(self, variable, name)
+    if not _is_ours(variable._data):
+        return encoded
+    return encoded.copy(deep=False, data=packing.with_fill_values(variable, encoded, name))
+
+
 @wraps("xarray.coding.variables:NonStringCoder.encode")
 def _convert_for_file(usual: Function, /, self: Any, variable: Any, name: Any = None) -> Any:
-    """Warn of floats that do not fit the stored integers."""
+    """A value must fit the stored dtype."""
     encoded = usual(self, variable, name)
-    x = variable._data
-    if not is_expression(x) or x.dtype.kind != "f" or encoded.dtype.kind not in "iu":
+    if not _is_ours(variable._data):
         return encoded
-    limits, rounded = np.iinfo(encoded.dtype), x.astype(np.promote_types(x.dtype, "f4")).round()
-    overflows = (rounded < float(limits.min)) | (rounded >= float(limits.max + 1))
-    what = "a variable" if name is None else ascii(name)[:60]
-    message = (
-        f"saving {what}: values that do not fit {encoded.dtype.name} wrap around; "
-        "change dtype, scale_factor or add_offset in the encoding"
-    )
-    return encoded.copy(deep=False, data=make.warn_unless(encoded._data, ~overflows, message))
+    return encoded.copy(deep=False, data=packing.in_stored_dtype(variable, encoded, name))
 
 
 @wraps("xarray.core.duck_array_ops:isnull", everywhere=True)

@@ -11,6 +11,7 @@ from tessera import _core
 from tessera._graph.collections import Masked as Masked
 from tessera._runtime import stored
 from tessera._runtime.chunk_sizes import closed_form
+from tessera._runtime.errors import DeclinedError, DeclinedTypeError
 from tessera._util.nested import SCALARS
 from tessera.array._base.chunk_types import is_foreign, is_wrapper
 
@@ -21,13 +22,13 @@ PLAIN = frozenset({*SCALARS, slice, type, type(...)})
 NESTING_MAX = 32  # since a list may hold itself
 
 
-class ChunkTypeError(TypeError):
+class ChunkTypeError(DeclinedTypeError):
     """An operation is not available for this type of chunks."""
 
     is_of_objects = False
 
 
-class MaskError(NotImplementedError):
+class MaskError(DeclinedError, NotImplementedError):
     """An operation is not available for masked arrays."""
 
 

@@ -32,6 +32,7 @@ Sizes = tuple[tuple[int, ...], ...]  # of all chunks on each axis
 Chunking = dict[Hashable, tuple[int, ...]]  # the chunks of axes, by their labels
 
 AUTO_BYTES = threshold(2**24, least=16)
+NDIM_MAX = 16  # TESS_NDIM_MAX
 WHOLE = -1
 AUTO = 0
 

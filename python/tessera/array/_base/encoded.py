@@ -16,6 +16,7 @@ import numpy as np
 
 from tessera import _core
 from tessera._graph.collections import Backing
+from tessera._runtime.errors import DeclinedTypeError
 from tessera.array._base.adapt import refusal
 from tessera.array._base.calls import make
 from tessera.array._base.dtypes import dtype_name, dtype_of, has_native_order, is_encoded
@@ -34,11 +35,11 @@ def storage_of(dtype: Any) -> tuple[np.dtype[Any], tuple[int, ...]]:
     if not is_encoded(kind):
         return kind, ()
     if not has_native_order(kind):
-        raise TypeError(f"{kind} does not have this machine's byte order")
+        raise DeclinedTypeError(f"{kind} does not have this machine's byte order")
     if kind.kind in "mM":
         return np.dtype("int64"), ()
     if kind.itemsize == 0:
-        raise TypeError(f"the dtype {kind} needs a width, as in '{kind.kind}20'")
+        raise DeclinedTypeError(f"the dtype {kind} needs a width, as in '{kind.kind}20'")
     unit = np.dtype("uint32" if kind.kind == "U" else "uint8")
     return unit, (kind.itemsize // unit.itemsize,)
 
@@ -100,7 +101,9 @@ def time_scalar(value: Any) -> Any:
     if not isinstance(value, TIME_SCALARS):
         return value
     if getattr(value, "tzinfo", None) is not None:
-        raise TypeError(f"datetime64 has no time zone; convert {value!r} to a naive time first")
+        raise DeclinedTypeError(
+            f"datetime64 has no time zone; convert {value!r} to a naive time first"
+        )
     if hasattr(value, "to_numpy"):  # of pandas, which has nanoseconds
         missing = np.datetime64("NaT", "Y")  # whose unit yields to any other
         return value.to_numpy() if value == value else missing

@@ -1,12 +1,15 @@
 # SPDX-License-Identifier: Apache-2.0
 """What is not there, and the nearest thing that is. Nothing goes through NumPy unasked."""
 
+import contextlib
 import functools
 import sys
 from collections.abc import Iterable
 from typing import Any
 
 import numpy as np
+
+from tessera._runtime import stored
 
 GRAPH = "Tessera has no task graph, but x.explain() shows how an array would be computed"
 OF_RESULTS = ("to_numpy", "toarray", "tobytes", "todense", "tofile", "tolist", "values")
@@ -45,7 +48,10 @@ def attribute_error(what: str, name: str, names: Iterable[str]) -> AttributeErro
 def explain_missing(namespace: dict[str, Any], names: Iterable[str]) -> None:
     """Give a module a `__getattr__`, which type checkers do not see, that suggests one of `names`."""
 
-    def refuse(name: str) -> None:
+    def refuse(name: str) -> Any:
+        if name.startswith("_"):  # a pickle may name what has left the module
+            with contextlib.suppress(AttributeError):
+                return stored.attribute(namespace["__name__"], name)
         raise attribute_error(namespace["__name__"], name, names)
 
     namespace["__getattr__"] = refuse

@@ -116,6 +116,8 @@ def created_like(call: Call, made: Any) -> Sequence[Axis] | None:
 
 def elementwise(call: Call, made: Any) -> Sequence[Axis] | None:
     """The result has the chunk borders of all lazy operands. One in memory is a single chunk."""
+    if any(x.ndim > made.ndim for x in call.arrays):  # an array stands for a list of operands
+        return None
     given = (*call.args, *call.options.values())
     has_loaded = any(isinstance(x, np.ndarray) and x.ndim for x in given)
     pairs = itertools.combinations(call.arrays, 2)

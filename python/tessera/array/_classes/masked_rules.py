@@ -217,6 +217,8 @@ def _reduced(name: str, function: Function, args: Any, options: dict[str, Any]) 
         missing = np.array("NaT", made.dtype) if made.dtype.kind in "mM" else np.nan
         made = internal.where(internal.any(there & ~internal.isnan(x.data), **along), made, missing)
     mask = (count := internal.sum(there, **along)) <= degrees
+    if is_extreme and made.dtype.kind in "mM":  # arithmetic on the initial value would overflow
+        made = internal.where(mask, np.array("NaT", made.dtype), made)
     if degrees > 0 and not made.ndim and made.dtype.kind == "f":  # numpy.ma masks only 0 / 0 then
         made = internal.where(mask, np.nan, made)
         mask = count == 0 if plain != name else (count == 0) | (count == degrees)

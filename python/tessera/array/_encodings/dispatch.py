@@ -14,6 +14,7 @@ from typing import Any
 import numpy as np
 
 from tessera import _core
+from tessera._runtime.errors import DeclinedTypeError
 from tessera._serialize.registry import registered
 from tessera.array._base.adapt import MASKS, need_of
 from tessera.array._base.catalog import traits_of
@@ -77,7 +78,7 @@ def _has_origin(args: Any) -> bool:
 def _checked(name: str, made: Any, args: Any) -> Any:
     if made is NotImplemented:
         dtypes = " and ".join(dict.fromkeys(str(x.dtype) for x in arrays_in(args)))
-        raise TypeError(f"{name}: this operation is not supported for {dtypes}")
+        raise DeclinedTypeError(f"{name}: this operation is not supported for {dtypes}")
     return made
 
 
@@ -194,7 +195,7 @@ def converted(x: Any, dtype: np.dtype[Any]) -> Any:
     if not np.can_cast(x.dtype, dtype, "unsafe"):
         raise TypeError(f"astype: {x.dtype} cannot be cast to {dtype}")
     if dtype.kind == "M" and np.datetime_data(dtype)[0] == "generic":
-        raise TypeError("astype: parsing dates needs a unit, as in 'datetime64[s]'")
+        raise DeclinedTypeError("astype: parsing dates needs a unit, as in 'datetime64[s]'")
     # Formatting and parsing are left to NumPy.
     kernel = partial(_run_astype, np.lib.format.dtype_to_descr(dtype))
     return apply(kernel, [asarray(x)], [(dtype, x.chunks)])[0]

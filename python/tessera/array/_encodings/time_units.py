@@ -1,13 +1,15 @@
 # SPDX-License-Identifier: Apache-2.0
-"""Casts of datetime64 and timedelta64, as integer arithmetic that the planner fuses."""
+"""Casts of datetime64 and timedelta64, as integer arithmetic whose overflow the engine detects."""
 
 from fractions import Fraction
 from typing import Any
 
 import numpy as np
 
+from tessera.array._base.calls import make
 from tessera.array._base.dtypes import kind_of
 from tessera.array._base.encoded import encoded, stored
+from tessera.array._ops.convert import asarray
 from tessera.array._ops.elementwise.table import FUNCTIONS, where
 
 NAT = -(2**63)
@@ -32,15 +34,23 @@ SECONDS = {
 }
 
 
+def estimates(counts: Any) -> Any:
+    """Return counts as the floats that `time_check` takes, in which NaT is NaN."""
+    return where(counts == NAT, np.nan, counts.astype("float64"))
+
+
 def _days_of_months(months: Any) -> Any:
-    total = months + EPOCH_MONTHS
+    total = months + EPOCH_MONTHS  # which wraps around only if the result does
     year = total % 4800 // 12
     in_year = (total % 12 * 153 + 2) // 5  # five months from March on have 153 days
-    return total // 4800 * CYCLE_DAYS + year * 365 + year // 4 - year // 100 + in_year - EPOCH_DAYS
+    days = total // 4800 * CYCLE_DAYS + year * 365 + year // 4 - year // 100 + in_year - EPOCH_DAYS
+    return make.time_check(days, estimates(months) * (CYCLE_DAYS / 4800))
 
 
 def _months_of_days(days: Any) -> Any:
-    total = days + EPOCH_DAYS
+    # The last days are moved back by some cycles, so that the sum cannot overflow.
+    moved = (days > 2**62).astype("int64") * 5
+    total = days + (EPOCH_DAYS - moved * CYCLE_DAYS)
     cycles = total // CYCLE_DAYS
     # Within a cycle floats are exact enough, and they divide much faster than integers.
     day, floor = (total - cycles * CYCLE_DAYS).astype("float64"), FUNCTIONS["floor"]
@@ -48,7 +58,8 @@ def _months_of_days(days: Any) -> Any:
     day = day - century * 36524
     year = floor((4 * day + 3) / 1461)
     month = floor(((day - floor(year * 365.25)) * 5 + 2) / 153)
-    return cycles * 4800 + (century * 1200 + year * 12 + month - EPOCH_MONTHS).astype("int64")
+    in_cycle = (century * 1200 + year * 12 + month - EPOCH_MONTHS).astype("int64")
+    return where(days == NAT, NAT, (cycles + moved) * 4800 + in_cycle)
 
 
 def _scaled(counts: Any, old: Fraction, new: Fraction) -> Any:
@@ -56,8 +67,11 @@ def _scaled(counts: Any, old: Fraction, new: Fraction) -> Any:
     factor = old / new
     if max(factor.numerator, factor.denominator) >= -NAT:
         raise OverflowError("astype: the factor between these units of time does not fit int64")
-    counts = counts if factor.numerator == 1 else counts * factor.numerator
-    return counts if factor.denominator == 1 else counts // factor.denominator
+    if factor.numerator > 1:
+        counts = make.time_multiply(counts, asarray(factor.numerator))
+    if factor.denominator > 1:
+        counts = where(counts == NAT, NAT, counts // factor.denominator)
+    return counts
 
 
 def _in_unit(counts: Any, old: np.dtype[Any], new: np.dtype[Any]) -> Any:
@@ -66,12 +80,10 @@ def _in_unit(counts: Any, old: np.dtype[Any], new: np.dtype[Any]) -> Any:
         return counts
     have, want = SECONDS[source] * source_step, SECONDS[target] * target_step
     if old.kind == "m" or (source in ("Y", "M")) == (target in ("Y", "M")):
-        made = _scaled(counts, have, want)
-    elif source in ("Y", "M"):
-        made = _scaled(_days_of_months(_scaled(counts, have, SECONDS["M"])), SECONDS["D"], want)
-    else:
-        made = _scaled(_months_of_days(_scaled(counts, have, SECONDS["D"])), SECONDS["M"], want)
-    return where(counts == NAT, NAT, made)
+        return _scaled(counts, have, want)
+    if source in ("Y", "M"):
+        return _scaled(_days_of_months(_scaled(counts, have, SECONDS["M"])), SECONDS["D"], want)
+    return _scaled(_months_of_days(_scaled(counts, have, SECONDS["D"])), SECONDS["M"], want)
 
 
 def counts_of_floats(x: Any) -> Any:

@@ -3,7 +3,7 @@
 
 NumPy decides which dtypes an operation takes and returns. NaT is the smallest int64, and NumPy
 sorts it last. So what needs that order works on *keys*: the counts less one, where NaT wraps around
-to the largest int64.
+to the largest int64. Results that may overflow come from the checked arithmetic of the engine.
 """
 
 import math
@@ -15,10 +15,11 @@ from typing import Any
 import numpy as np
 
 from tessera import _core
+from tessera._runtime.errors import DeclinedTypeError
 from tessera.array._base.calls import make, routine
 from tessera.array._base.encoded import encoded, stored
 from tessera.array._encodings import time_statistics as statistics
-from tessera.array._encodings.time_units import NAT, counts_of_floats
+from tessera.array._encodings.time_units import NAT, counts_of_floats, estimates
 from tessera.array._ops.convert import WEAK, asarray
 from tessera.array._ops.creation.basic import arange
 from tessera.array._ops.elementwise.table import FUNCTIONS, where
@@ -42,10 +43,6 @@ def _of_keys(keys: Any, dtype: Any) -> Any:
     return encoded(keys + 1, dtype)
 
 
-def _propagating(name: str) -> Rule:
-    return lambda *counts: where(_is_nat(*counts), NAT, FUNCTIONS[name](*counts))
-
-
 def _comparing(name: str) -> Rule:
     return lambda a, b: FUNCTIONS[name](a, b) & ~_is_nat(a, b)
 
@@ -54,7 +51,7 @@ def _scaled(name: str, counts: Any, number: Any) -> Any:
     if number.dtype.kind == "f":
         made = counts_of_floats(FUNCTIONS[name](counts, number))
     elif name == "multiply":
-        made = counts * number
+        return make.time_multiply(counts, number)
     else:  # which rounds toward zero
         made = where(number == 0, NAT, (counts - FUNCTIONS["fmod"](counts, number)) // number)
     return where(counts == NAT, NAT, made)
@@ -62,7 +59,9 @@ def _scaled(name: str, counts: Any, number: Any) -> Any:
 
 # By the name of an operation: what it makes of the counts of operands that are all times.
 OF_TIMES: dict[str, Any] = {
-    **{name: _propagating(name) for name in ("add", "subtract", "maximum")},
+    "add": make.time_add,
+    "subtract": make.time_subtract,
+    "maximum": lambda a, b: where(_is_nat(a, b), NAT, FUNCTIONS["maximum"](a, b)),
     **{name: _comparing(name) for name in ("less", "less_equal", "greater", "greater_equal")},
     **{name: FUNCTIONS[name] for name in ("negative", "positive", "abs", "sign", "minimum")},
     "equal": lambda a, b: (a == b) & (a != NAT),
@@ -106,9 +105,11 @@ def _total(name: str, x: Any, **options: Any) -> Any:
     """The sum or mean of durations. `options` are `axis`, `keepdims` and perhaps `where`."""
     counts = stored(x)
     made = REDUCTIONS["sum"](counts, **options)
-    if name == "mean":
-        count = REDUCTIONS["count_nonzero"](counts == counts, **options)
-        made = statistics.mean(made, REDUCTIONS["mean"](counts, **options), count, x.dtype)
+    if name == "sum":
+        estimate = REDUCTIONS["sum"](estimates(counts), **options)
+        return encoded(make.time_check(made, estimate), x.dtype)
+    count = REDUCTIONS["count_nonzero"](counts == counts, **options)
+    made = statistics.mean(made, REDUCTIONS["mean"](counts, **options), count, x.dtype)
     return encoded(where(_has_nat(counts, **options), NAT, made), x.dtype)
 
 
@@ -172,7 +173,7 @@ def common_dtype(*values: Any) -> np.dtype[Any]:
 
 
 def _ordered(name: str, x: Any, *args: Any) -> Any:
-    made = routine(name)(_keys(x), *args)
+    made = routine(name)(_keys(x), *map(operator.index, args))
     return made if name.startswith("arg") else _of_keys(made, x.dtype)
 
 
@@ -208,7 +209,7 @@ def _diff(x: Any, times: int, axis: int) -> Any:
     if times < 0:
         raise ValueError(f"diff: the order must not be negative, but is {times}")
     before = (slice(None),) * (axis % x.ndim)
-    for _ in range(times):
+    for _ in range(min(times, max(x.shape[axis], 1))):  # nothing is left after that many
         x = x[(*before, slice(1, None))] - x[(*before, slice(-1))]
     return x
 
@@ -217,9 +218,8 @@ def _cumsum(x: Any, axis: int) -> Any:
     if x.dtype.kind != "m":
         return NotImplemented
     counts = stored(x)
-    return encoded(
-        where(_is_nat(make.cummin(counts, axis)), NAT, make.cumsum(counts, axis)), x.dtype
-    )
+    sums = (make.cumsum(terms, axis) for terms in (counts, estimates(counts)))
+    return encoded(make.time_check(*sums), x.dtype)
 
 
 def _fill_forward(x: Any, axis: int) -> Any:
@@ -254,7 +254,7 @@ def _median(name: str, x: Any, folded: Any) -> Any:
 
 def _quantile(name: str, x: Any, q: Any, folded: Any, method: int) -> Any:
     if method != 0:
-        raise TypeError(f"{name}: only the method 'linear' is supported for {x.dtype}")
+        raise DeclinedTypeError(f"{name}: only the method 'linear' is supported for {x.dtype}")
     around = _around_shares(name, x, q / (100 if "percent" in name else 1), folded)
     return encoded(statistics.interpolated(*around), x.dtype)
 

@@ -14,6 +14,7 @@ from tessera import _core
 from tessera._graph.collections import Masked, has_grid, lazy_variables
 from tessera._graph.layout.parts import follows_dask
 from tessera._graph.reuse.premises import rest_on
+from tessera._runtime.errors import DeclinedTypeError
 from tessera._runtime.sessions import current
 from tessera._runtime.stored import attribute as stored_attribute
 from tessera._serialize.tokens import private, with_name
@@ -266,6 +267,13 @@ def _snapshot(a: Any, dtype: DTypeLike | None) -> Any:
     return converted if all(a.strides) else np.broadcast_to(converted, a.shape)
 
 
+def _changes_unit(a: Any, dtype: DTypeLike | None) -> bool:
+    if dtype is None or not isinstance(a, (np.ndarray, np.generic)) or a.dtype.kind not in "mM":
+        return False
+    new = np.dtype(dtype)
+    return new.kind == a.dtype.kind and np.datetime_data(new) != np.datetime_data(a.dtype)
+
+
 def asarray(
     a: Any, dtype: DTypeLike | None = None, *, chunks: Chunks = "auto", copy: bool | None = True
 ) -> Array:
@@ -291,12 +299,14 @@ def asarray(
     if any(one is getattr(a, "variable", a) for one in lazy_variables(a)):
         return asarray(a.data, dtype)  # of xarray
     if is_wrapper(a):
-        raise TypeError(
+        raise DeclinedTypeError(
             f"a {type(a).__name__} that wraps a lazy array cannot be converted to one; pass the "
             "array inside it, or call the function of NumPy"
         )
     if is_sliced_lazily(a):
         return asarray(read_lazily(a, chunks, meta=np.ndarray), dtype)
+    if copy is not False and _changes_unit(a, dtype):  # NumPy lets some of these overflow
+        return cast(asarray(a, chunks=chunks, copy=copy), dtype)
     data = _snapshot(a, dtype) if copy else np.asarray(a, dtype)
     if copy is False and data is not a and not np.may_share_memory(data, a):
         raise ValueError(

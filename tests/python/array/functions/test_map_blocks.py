@@ -245,3 +245,11 @@ def test_functions_that_read_all_of_a_computed_array_share_one_copy_of_it():
     found = whole.map_blocks(np.cumsum, 0, dtype=float) + whole.map_blocks(np.flipud, dtype=float)
     assert found.explain(optimize_graph=False).count("(rechunk)") == 1
     np.testing.assert_array_equal(found.compute(), -a.cumsum(0) - a[::-1])
+
+
+@pytest.mark.parametrize("values", [np.ones((4, 6)), np.ma.ones((4, 6)), np.ones((4, 6), object)])
+def test_trimming_may_leave_nothing_of_an_axis(values):
+    x = da.from_array(values, chunks=(2, 2))
+    for trim in da.overlap.trim_overlap, da.overlap.trim_internal:
+        found = trim(x, {1: 1}, boundary="reflect").compute()
+        assert (type(found), found.dtype, found.shape) == (type(values), values.dtype, (4, 0))

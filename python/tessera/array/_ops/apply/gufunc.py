@@ -326,6 +326,7 @@ def frompyfunc(func: Any, nin: int, nout: int, *, dtype: Any = None) -> Any:
     -----
     NumPy and Dask do not have the parameter `dtype`.
     """
+    np.frompyfunc(func, nin, nout)  # which refuses more operands than a ufunc can have
     signature = "->".join(",".join(["()"] * count) for count in (nin, nout))
     if dtype is None:
         dtype = object if nout == 1 else [object] * nout

@@ -9,6 +9,7 @@ from typing import TYPE_CHECKING, Any, Literal, overload
 import numpy as np
 
 from tessera import _core
+from tessera._runtime.errors import DeclinedTypeError
 from tessera._runtime.sessions import current
 from tessera._util.warnings import warn_unknown
 from tessera.array._base.calls import make
@@ -33,7 +34,15 @@ def _type_of_range(start: Any, stop: Any, step: Any) -> np.dtype[Any]:
     return kind
 
 
+def _count_of(value: Any, unit: Any) -> int:
+    """Of NumPy's conversions, only `astype` from days and finer units notices an overflow."""
+    is_of_months = isinstance(value, np.datetime64) and value.dtype.name.endswith(("Y]", "M]"))
+    return int(np.array(value, "M8[D]" if is_of_months else None).astype(unit).view("i8"))
+
+
 def _range_of_times(start: Any, stop: Any, step: Any, chunks: Chunks, dtype: Any) -> Array:
+    if dtype is not None and np.dtype(dtype).kind not in "mM":
+        raise DeclinedTypeError(f"arange: a range of {np.dtype(dtype)} is not supported")
     first: Any
     last: Any
     first, last = (0, time_scalar(start)) if stop is None else map(time_scalar, (start, stop))
@@ -53,10 +62,7 @@ def _range_of_times(start: Any, stop: Any, step: Any, chunks: Chunks, dtype: Any
     if np.datetime_data(unit)[0] == "generic" and dtype is not None and is_dates:
         return _range_of_times(first, last, step, chunks, None)
     kinds = unit, unit, unit.str.replace("M", "m", 1)
-    counts = (
-        int(np.array(x, kind).view("i8"))
-        for x, kind in zip((first, last, step), kinds, strict=True)
-    )
+    counts = map(_count_of, (first, last, step), kinds)
     return encoded(arange(*counts, chunks=chunks, dtype="int64"), unit)
 
 

@@ -121,6 +121,12 @@ def _cast_for(name: str, operands: tuple[Any, ...], dtype: DTypeLike) -> list[An
     ]
 
 
+def _nat_unless(mask: Any, x: Any) -> Any:
+    """Return times that cannot overflow where the mask is false. Anything else stays."""
+    is_time = hasattr(x, "dtype") and x.dtype.kind in "mM"
+    return _choose(mask, asarray(x), asarray("NaT", x.dtype)) if is_time else x
+
+
 def _apply(
     name: str, apply: Function, operands: tuple[Any, ...], out: Any, where: Any, dtype: Any
 ) -> Any:
@@ -130,6 +136,8 @@ def _apply(
             operands[0],
             _choose(where, asarray(operands[1]), False),
         )  # only these are checked
+    if where is not True and name in ("add", "subtract", "multiply"):
+        operands = tuple(_nat_unless(where, x) for x in operands)
     made: Any = apply(*(operands if dtype is None else _cast_for(name, operands, dtype)))
     if not isinstance(made, tuple):
         return assigned_to_out(name, made, out, where)

@@ -35,6 +35,7 @@ from tessera.array._functions.apply import Task, chunk_index
 from tessera.array._functions.marshal import apply, type_of
 from tessera.array._functions.origins import is_recorded, replayable
 from tessera.array._ops.io.fences import Fence
+from tessera.array._ops.io.narrowing import check_assignment
 from tessera.array._ops.io.region import Region
 
 if TYPE_CHECKING:
@@ -212,6 +213,7 @@ class Destination:
         if all(np.shape(block)):
             key = self.region.key(self.part(task.number))
             with self.lock, self.turn, self.gate or contextlib.nullcontext():
+                check_assignment(self.target, block)
                 refresh_chunks(self.target, key)
                 target = self.target if self.fence is None else self.fence.around(self.target)
                 target[key] = block

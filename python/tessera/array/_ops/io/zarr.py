@@ -30,6 +30,7 @@ from tessera.array._ops.convert import asarray, from_array, in_native_order, wit
 from tessera.array._ops.io import zarr_python
 from tessera.array._ops.io.entry import Entry, NativeDataset, entry_of
 from tessera.array._ops.io.files import has_file_system, is_url, native_text, text_of
+from tessera.array._ops.io.narrowing import cast_checked
 from tessera.array._ops.io.open import open_store
 from tessera.array._ops.io.storage_options import (
     has_own_options,
@@ -253,7 +254,7 @@ def _converted(x: Array, stored: Array, url: Any) -> Array:
         return x.astype(stored.dtype, casting="safe") if x.dtype.kind == stored.dtype.kind else x
     is_rounded = x.dtype.kind == stored.dtype.kind and x.dtype.kind in "fc"
     is_assigned = hasattr(url, "shape") and stored._encoded is None
-    return x.astype(stored.dtype) if is_rounded or is_assigned else x
+    return cast_checked(x, stored.dtype, "to_zarr: the array") if is_rounded or is_assigned else x
 
 
 def _as_writer(opener: Callable[[], Any]) -> Any:

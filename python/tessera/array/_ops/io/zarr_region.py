@@ -14,6 +14,7 @@ from tessera._runtime.sessions import current
 from tessera._util import shared_files
 from tessera.array._ops.io.clients.zarr_config import configured_workers, require_usual, with_limits
 from tessera.array._ops.io.file_systems import Place, class_of, place_of_store
+from tessera.array._ops.io.narrowing import cast_checked
 from tessera.array._ops.io.storage_options import server_fields
 from tessera.array._ops.io.zarr_settings import REGION, Options
 
@@ -90,7 +91,7 @@ def begin(x: Any, target: Any, address: Address, start: tuple[int, ...]) -> tupl
     Return the write, which is to be committed, and an array whose computation writes the chunks.
     """
     if x.dtype != target.dtype:
-        x = x.astype(target.dtype.newbyteorder("="))
+        x = cast_checked(x, target.dtype, "store: the array")
     # Without a fill value, other readers could not tell what a missing chunk holds.
     keeps_fill = target.config.write_empty_chunks or target.fill_value is None
     options = Options(REGION, start, keep_fill=keeps_fill, server=address.server)

@@ -12,10 +12,11 @@ import numpy as np
 from tessera import _core
 from tessera._graph.collections import ARRAYS
 from tessera._graph.layout.order import ordered
+from tessera._runtime.errors import DeclinedTypeError
 from tessera._serialize.tokens import private
 from tessera._util.warnings import warn_unknown
 from tessera.array._base.chunk_types import is_foreign
-from tessera.array._base.chunks import axes_in
+from tessera.array._base.chunks import NDIM_MAX, axes_in
 from tessera.array._ops.convert import asarray as converted
 from tessera.array._ops.convert import (
     check_device,
@@ -76,6 +77,8 @@ def clip(x: Any, /, min: Any = None, max: Any = None, out: Any = None, **names: 
     """
     low = names.pop("a_min", min)
     high = names.pop("a_max", max)
+    if names.keys() & {"casting", "dtype", "order", "subok", "where"}:
+        raise DeclinedTypeError(f"clip: the options {sorted(names)} of ufuncs are not supported")
     if names:
         raise TypeError(f"clip: unexpected keyword argument {next(iter(names))!r}")
     x, low, high = chunked_alike((x, low, high))
@@ -215,6 +218,8 @@ def array(
     array([0, 1, 2])
     """
     found = with_chunks_like(converted(x, dtype, copy=copy is None or copy), like)
+    if ndmin and ndmin > NDIM_MAX:
+        raise ValueError(f"array: ndmin must be at most {NDIM_MAX}, not {ndmin}")
     if ndmin and found.ndim < ndmin:
         found = found[(None,) * (ndmin - found.ndim)]
     return ordered("array", found.copy() if copy and found is x else found, order, x)

@@ -11,6 +11,7 @@ from typing import TYPE_CHECKING, Any
 import numpy as np
 
 from tessera import _core
+from tessera._runtime.errors import DeclinedTypeError
 from tessera._util.thresholds import threshold
 from tessera.array._base.calls import make
 from tessera.array._base.chunks import Axes, axes_of
@@ -64,8 +65,11 @@ def _range_of_some(x: Array, folded: Any, where: Any, initial: Any) -> Array:
     """0 where there is no element."""
     if initial is not None:
         return of_some("max", x, folded, where, initial) - of_some("min", x, folded, where, initial)
-    spread = of_some("max", x, folded, where, -np.inf) - of_some("min", x, folded, where, np.inf)
-    return FUNCTIONS["where"](of_some("count", x, folded, where), spread, 0)
+    count, where_of = of_some("count", x, folded, where), FUNCTIONS["where"]
+    high, low = of_some("max", x, folded, where, -np.inf), of_some("min", x, folded, where, np.inf)
+    if x.dtype.kind in "mM":  # the difference of the two initial values would overflow
+        high = where_of(count, high, low)
+    return where_of(count, high - low, 0)
 
 
 def of_some(
@@ -138,7 +142,9 @@ def _reduce(
     dtype = accumulating_dtype(x, dtype)
     if dtype is not None:
         if name.endswith(("var", "std")) and x.dtype.kind == "c" and np.dtype(dtype).kind != "c":
-            raise TypeError(f"{name}: the dtype {np.dtype(dtype)} would lose the imaginary parts")
+            raise DeclinedTypeError(
+                f"{name}: the dtype {np.dtype(dtype)} would lose the imaginary parts"
+            )
         if name in NONE and np.dtype(dtype).kind in "biu" and kind_of(x.dtype) in "fc":
             isnan = _core.map(_core.ELEMENTWISE["isnan"][0], x)  # integers have no NaN to skip
             x = _core.map(_core.ELEMENTWISE["where"][0], isnan, NONE[name], x)

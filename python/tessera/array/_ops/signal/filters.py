@@ -5,15 +5,10 @@ from __future__ import annotations
 
 from typing import TYPE_CHECKING, Any, overload
 
-import numpy as np
-
-from tessera import _core
-from tessera._util.warnings import warn
 from tessera.array._base.calls import make, number_of, routine
 from tessera.array._base.chunks import axes_in
 from tessera.array._ops.convert import asarray, optional
 from tessera.array._ops.creation.basic import full
-from tessera.array._ops.elementwise.table import FUNCTIONS
 from tessera.array._ops.manipulation.shape import atleast_1d
 
 if TYPE_CHECKING:
@@ -25,21 +20,7 @@ MODES = ("full", "same", "valid")
 
 
 def _slid(name: str, a: Any, v: Any, mode: str) -> Array:
-    """The engine pads the larger operand with zeros, which gives NaN for weights that are not finite."""
-    arrays = [atleast_1d(a), atleast_1d(v)]
-    at = 1 if arrays[0].size >= arrays[1].size else 0
-    given = v if at == 1 else a
-    weights = arrays[at]
-    if mode != "valid" and weights.dtype.kind in "fc" and weights.size > 1:
-        message = (
-            f"{name}: the smaller operand has NaN or infinities, which spread further at the edges "
-            'than in NumPy; replace them, or use mode="valid"'
-        )
-        if isinstance(given, _core.Array):
-            arrays[at] = make.warn_unless(weights, FUNCTIONS["isfinite"](weights), message)
-        elif not np.isfinite(given).all():
-            warn(message)
-    return routine(name)(*arrays, number_of(f"{name}: mode", mode, MODES))
+    return routine(name)(atleast_1d(a), atleast_1d(v), number_of(f"{name}: mode", mode, MODES))
 
 
 def convolve(a: Any, v: Any, mode: str = "full") -> Array:

@@ -11,7 +11,7 @@ import numpy as np
 
 from tessera import _core
 from tessera.array._base.calls import make
-from tessera.array._base.chunks import shape_of
+from tessera.array._base.chunks import NDIM_MAX, shape_of
 from tessera.array._functions.unsized import without_undeclared_mask
 from tessera.array._ops.apply.map_blocks import map_blocks
 from tessera.array._ops.convert import asarray, from_array
@@ -24,8 +24,6 @@ if TYPE_CHECKING:
     from tessera.array._classes.array import Array
 
 __all__ = ["coarsen", "sliding_window_view"]
-
-NDIM_MAX = 16
 
 
 def sliding_window_view(

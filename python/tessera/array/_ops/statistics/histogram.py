@@ -155,13 +155,7 @@ def histogram(
     edges = histogram_bin_edges(x, bins, range, weights)
     given = _weights(weights, bool)
     x, each = _unselected(x, given)
-    made = make.histogram(x, asarray(edges), each, bool(density))
-    if given is not None and given.dtype.kind in "iu" and given.itemsize < 8 and not density:
-        message = (
-            f"histogram: a sum of weights does not fit {given.dtype}, where NumPy wraps around"
-        )
-        made = make.warn_unless(made, made.astype(given.dtype) == made, message)
-    return made, edges
+    return make.histogram(x, asarray(edges), each, bool(density)), edges
 
 
 def histogramdd(

@@ -9,7 +9,6 @@ from typing import TYPE_CHECKING, Any
 import numpy as np
 
 from tessera import _core
-from tessera._graph.collections import has_grid
 from tessera.array._base.calls import make, routine
 from tessera.array._base.chunks import axes_of
 from tessera.array._ops.convert import WEAK, asarray
@@ -172,14 +171,6 @@ def _dtype_by_shares(x: Array, q: Any) -> Any:
     return (asarray(0, x.dtype) * (asarray(q) / 1)).dtype
 
 
-def with_infinity_warning(name: str, made: Array) -> Array:
-    """Return interpolated quantiles, whose compute warns if one is infinite."""
-    if has_grid(made) or made.dtype.kind != "f":
-        return made
-    message = f"{name}: a quantile next to an infinity is that infinity, where NumPy may give NaN"
-    return make.warn_unless(made, ~FUNCTIONS["isinf"](made), message)
-
-
 def unchecked(name: str, x: Array, q: Any, axis: Axis, method: str, keepdims: bool) -> Array:
     """Return the quantiles of the engine, without weights."""
     is_at_ends = not isinstance(q, _core.Array) and np.asarray(q).dtype.kind in "iu"
@@ -209,8 +200,6 @@ def _quantile(
     if method not in METHODS:
         raise ValueError(f"{name}: method must be one of {', '.join(METHODS)}, not {method!r}")
     made = unchecked(name, x, q, axis, method, keepdims)
-    if method in INTERPOLATING and x.dtype.kind == "f":
-        made = with_infinity_warning(name, made)
     if weights is not None:
         if method != "inverted_cdf":
             raise ValueError(f"{name}: only the method 'inverted_cdf' takes weights")

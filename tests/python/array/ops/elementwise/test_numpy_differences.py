@@ -1,9 +1,6 @@
 # SPDX-License-Identifier: Apache-2.0
 """Cases in which the engine alone would give other values than NumPy or SciPy."""
 
-import subprocess
-import sys
-
 import numpy as np
 import pytest
 import scipy.ndimage
@@ -15,40 +12,6 @@ from tessera._util import policy
 pytestmark = pytest.mark.filterwarnings("error::UserWarning")
 
 VALUES = np.arange(-5.0, 7).reshape(3, 4)
-
-
-WARNED = """
-import sys, numpy as np, tessera.array as da, xarray as xr
-from tessera.distributed import Client
-client = Client(n_workers=1) if sys.argv[1] == "cluster" else None
-lazy = lambda values: da.from_array(np.array(values), chunks=1)
-assert da.nanargmax(lazy([[np.nan, 1, np.nan]]), 0).compute().tolist() == [-1, 0, -1]
-assert da.nanargmin(lazy([np.nan, 1])).compute() == 1
-assert (2 ** lazy([2, -1])).compute().tolist() == [4, 0]
-np.convolve(lazy([1, np.inf]), np.ones(5), "same").compute()
-assert da.quantile(lazy([1, 2, np.inf]), 0.9).compute() == np.inf
-assert da.percentile(lazy([1, 2, np.inf]), 20).compute() == 1.4
-assert da.histogram(lazy([0, 0]), [0, 1], weights=lazy(np.int8([99, 99])))[0].compute() == 198
-assert da.histogram(lazy([0, 0]), [0, 1], weights=lazy(np.uint8([99, 99])))[0].compute() == 198
-packed = {"dtype": "i2", "scale_factor": 0.1, "_FillValue": -32768}
-values = {"fits": [3276.7, np.nan], "high": [3276.8, 0], "low": [0, -np.inf]}
-variables = {name: xr.Variable("x", lazy(v), encoding=packed) for name, v in values.items()}
-xr.Dataset(variables).to_netcdf(sys.argv[2])
-np.testing.assert_allclose(xr.load_dataset(sys.argv[2]).fits, values["fits"])
-"""
-
-
-@pytest.mark.parametrize("place", ["embedded", "cluster"])
-@pytest.mark.sample(1)
-def test_a_compute_warns_once_of_each_kind_of_invalid_values(place, tmp_path):
-    command = [sys.executable, "-c", WARNED, place, tmp_path / "packed.nc"]
-    done = subprocess.run(command, capture_output=True, text=True, timeout=120, check=False)
-    assert done.returncode == 0, done.stderr
-    subjects = [line.split(": ")[1] for line in done.stderr.splitlines() if "from tessera" in line]
-    assert sorted(subjects) == [
-        *("convolve", "histogram", "nanargmax", "power", "quantile"),
-        *("saving 'high'", "saving 'low'"),
-    ]
 
 
 def lazy(values):
@@ -98,13 +61,27 @@ def test_lazy_weights_of_a_covariance_are_checked(name, odd):
 
 
 @pytest.mark.parametrize("function", [np.convolve, np.correlate])
-def test_weights_that_are_not_finite_do_not_spoil_the_edges_silently(function):
-    values, weights = np.arange(1.0, 6), [1, np.inf]
-    assert_array_equal(
-        function(lazy(values), lazy(weights), "valid"), function(values, weights, "valid")
-    )
-    with pytest.warns(UserWarning, match="NaN or infinities"):
-        function(lazy(values), weights, "full")
+@pytest.mark.parametrize("mode", ["full", "same", "valid"])
+@pytest.mark.parametrize("dtype", ["f4", "f8"])
+def test_weights_that_are_not_finite_do_not_spoil_the_edges(function, mode, dtype):
+    values = np.array([1, 2, 0, -4, 5, 6, 7], dtype)
+    for odd in [1, np.inf], [np.nan, 2, 3], [-np.inf, 1, 2, np.inf]:
+        for pair in (values, np.array(odd, dtype)), (np.array(odd, dtype), values):
+            with np.errstate(invalid="ignore"):
+                expected = function(*pair, mode)
+            assert_array_equal(function(*map(lazy, pair), mode), expected, strict=True)
+
+
+def test_an_infinite_weight_meets_no_padding_on_any_axis():
+    weights, expected = np.array([[1, 2], [np.inf, 3]]), np.zeros((4, 5))
+    for (i, j), weight in np.ndenumerate(weights):
+        expected[i : i + 3, j : j + 4] += (VALUES + 0.5) * weight
+    assert_array_equal(da.convolve(lazy(VALUES + 0.5), weights), expected)
+
+
+def test_sums_and_quantiles_are_exact_where_numpy_overflows():
+    assert da.quantile(lazy([1, 2, np.inf]), [0.2, 0.9]).compute().tolist() == [1.4, np.inf]
+    assert da.histogram(lazy([0, 0]), [0, 1], weights=lazy(np.int8([99, 99])))[0].compute() == 198
 
 
 @pytest.mark.parametrize(

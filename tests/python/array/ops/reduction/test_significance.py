@@ -2,12 +2,13 @@
 """Tests of significance against what SciPy 1.17 gives, and their tails against closed forms."""
 
 import math
+import pickle
 
 import numpy as np
 import pytest
 import tessera.array as da
 from tessera.array import stats
-from tessera.array._ops.statistics import tails
+from tessera.array._base.calls import make
 
 A = np.sin(np.arange(60.0) ** 2).reshape(30, 2) ** 3
 B = np.exp(np.cos(np.arange(60.0) ** 3)).reshape(30, 2) - 1
@@ -54,11 +55,45 @@ def test_results_are_scipys(test, want):
 
 @pytest.mark.parametrize("t", [0, 1e-9, 0.3, 1, 2.5, 9, 30, math.inf])
 def test_tails_have_their_closed_forms(t):
-    close = np.testing.assert_allclose
-    close(tails.student(-t, 1), math.atan2(1, t) * 2 / math.pi, 1e-12)
-    close(tails.chi_square(t * t, 1), tails.normal(t), 1e-12)
-    close(tails.chi_square(t, 2), math.exp(-t / 2), 1e-12)
-    close(tails.fisher(t, 2, 1e6), math.exp(-5e5 * math.log1p(t / 5e5)), 1e-9)
+    def close(name, *operands, to, rtol=1e-12):
+        np.testing.assert_allclose(getattr(make, name)(*map(da.asarray, operands)), to, rtol)
+
+    close("fdtrc", 1, 1, t * t, to=math.atan2(1, t) * 2 / math.pi)
+    close("chdtrc", 1, t * t, to=math.erfc(t / math.sqrt(2)))
+    close("chdtrc", 2, t, to=math.exp(-t / 2))
+    close("fdtrc", 2, 1e6, t, to=math.exp(-5e5 * math.log1p(t / 5e5)), rtol=1e-9)
+
+
+def test_tails_are_scipys_for_any_degrees_of_freedom():
+    special = pytest.importorskip("scipy.special")
+    freedom = np.array([np.nan, 0.3, 1, 7, 31.5, 33, 400, 1e5])
+    ratio = np.array([0, 1e-6, 0.5, 0.99, 1.01, 1.1, 5, np.nan])[:, None]
+    found = make.chdtrc(x(freedom), x(ratio * freedom))
+    np.testing.assert_allclose(found, special.chdtrc(freedom, ratio * freedom), 1e-10, 1e-300)
+    operands = freedom, freedom[:, None, None], ratio
+    found = make.fdtrc(*map(x, operands))
+    np.testing.assert_allclose(found, special.fdtrc(*operands), 1e-10, 1e-280)
+
+
+@pytest.mark.parametrize(
+    ("test", "dtypes"),
+    [
+        (lambda a: stats.ttest_1samp(a, 0.1), "fd"),
+        (lambda a: stats.ttest_ind(a, a + 1), "fd"),
+        (lambda a: stats.ttest_ind(a, x(A)), "dd"),
+        (lambda a: stats.f_oneway(a, a + 1), "ff"),
+        (lambda a: stats.chisquare(a + 2), "fd"),
+        (stats.skewtest, "fd"),
+    ],
+)
+def test_results_have_dasks_dtypes(test, dtypes):
+    assert "".join(y.dtype.char for y in test(x(A.astype("f4"))).compute()) == dtypes
+
+
+def test_a_pickle_of_an_earlier_release_finds_its_p_value():
+    judge = pickle.loads(b"ctessera.array.stats\n_judge\n.")
+    tail = pickle.loads(b"ctessera.array._ops.statistics.tails\nchi_square\n.")
+    np.testing.assert_allclose(judge(tail, 3.0, 2), (3, math.exp(-1.5)))
 
 
 @pytest.mark.direct

@@ -1,12 +1,17 @@
 # SPDX-License-Identifier: Apache-2.0
-"""How likely a statistic is to be at least so large: of computed numbers, one at a time.
+"""The p-values that delayed calls in the journals and pickles of releases up to 0.6.0 compute.
 
 The incomplete gamma and beta functions are a series or a continued fraction, of the smaller tail.
 """
 
 import itertools
 import math
-from collections.abc import Iterable, Iterator
+from collections.abc import Callable, Iterable, Iterator
+from typing import Any
+
+import numpy as np
+
+from tessera.array.stats import Significance
 
 PRECISION = 1e-15
 TINY = 1e-300
@@ -89,3 +94,8 @@ def student(statistic: float, freedom: float) -> float:
 def normal(statistic: float) -> float:
     """Of a standard normal variate, to either side."""
     return math.erfc(abs(statistic) / math.sqrt(2))
+
+
+def judge(tail: Callable[..., float], statistic: Any, *freedoms: Any) -> Significance:
+    with np.errstate(all="ignore"):
+        return Significance(statistic, np.vectorize(tail, otypes="d")(statistic, *freedoms)[()])
