@@ -435,10 +435,30 @@ follows_dask(PyObject *thread)
     return !is_set(thread, &builds_parts);
 }
 
-// `self` is the tuple (kind, row, scalars, thread).
+// Whether numpy.errstate asks for checks, which the Python code adds. It may set an exception. The
+// two functions are those of array/_base/errstate.py.
+static bool
+is_strict(PyObject *changed, PyObject *strict_modes)
+{
+    PyObject *settings = PyObject_CallNoArgs(changed);
+    if (settings == Py_None) {
+        Py_DECREF(settings);
+        return false;
+    }
+    PyObject *modes = settings != nullptr ? PyObject_CallNoArgs(strict_modes) : nullptr;
+    const bool is = modes == nullptr || PyObject_IsTrue(modes) != 0;
+    Py_XDECREF(settings);
+    Py_XDECREF(modes);
+    return is;
+}
+
+// `self` is the tuple (kind, row, scalars, thread, changed, strict_modes).
 static PyObject *
 attempt(PyObject *self, PyObject *const *args, Py_ssize_t count, PyObject *keywords)
 {
+    if (is_strict(PyTuple_GetItem(self, 4), PyTuple_GetItem(self, 5))) {
+        return PyErr_Occurred() != nullptr ? nullptr : Py_NewRef(Py_None);
+    }
     const struct kind *kind = &kinds[PyLong_AsLong(PyTuple_GetItem(self, 0))];
     tess_indices key;
     struct call call = {.args = args,
@@ -467,7 +487,10 @@ shortcut(PyObject *, PyObject *args)
     const char *name = NULL;
     PyObject *scalars = NULL;
     PyObject *thread = NULL;
-    if (!PyArg_ParseTuple(args, "sO!O:shortcut", &name, &PyDict_Type, &scalars, &thread)) {
+    PyObject *changed = nullptr;
+    PyObject *strict_modes = nullptr;
+    if (!PyArg_ParseTuple(args, "sO!OOO:shortcut", &name, &PyDict_Type, &scalars, &thread, &changed,
+                          &strict_modes)) {
         return NULL;
     }
     for (int i = 0; i < KIND_COUNT; i++) {
@@ -475,7 +498,8 @@ shortcut(PyObject *, PyObject *args)
                         : strcmp(kinds[i].name, name) == 0 ? 0
                                                            : -1;
         if (row >= 0) {
-            PyObject *self = Py_BuildValue("iiOO", i, row, scalars, thread);
+            PyObject *self =
+                Py_BuildValue("iiOOOO", i, row, scalars, thread, changed, strict_modes);
             PyObject *function = self != NULL ? tsi_py_section_function(&method, self) : NULL;
             Py_XDECREF(self);
             return function;
@@ -517,7 +541,7 @@ PyMethodDef tsi_py_shortcut_methods[] = {
     {"is_plain", is_plain, METH_O,
      "is_plain(x, /)\n--\n\nWhether `x` is nothing but an expression of numbers, of known size."},
     {"shortcut", shortcut, METH_VARARGS,
-     "shortcut(name, scalars, thread, /)\n--\n\n"
+     "shortcut(name, scalars, thread, changed, strict_modes, /)\n--\n\n"
      "The shortcut of an operation. `scalars` maps types of real scalars to the names of dtypes."},
     {NULL, NULL, 0, NULL},
 };

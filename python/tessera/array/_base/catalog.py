@@ -16,7 +16,7 @@ from tessera import _core
 from tessera._graph.collections import Masked
 from tessera._util.nested import leaves
 from tessera.array._base.chunks import axes_in
-from tessera.array._base.traits import Grids, Kind, Loss, Masks, Replay, Traits
+from tessera.array._base.traits import Flags, Grids, Kind, Loss, Masks, Replay, Traits
 
 CATALOG: dict[str, Traits] = {}
 UNKNOWN = Traits()
@@ -46,12 +46,19 @@ def _add(names: str, family: Traits, **changes: Any) -> None:
             "takes_frames": is_ufunc,
             "short_floats": ufunc if _has_short_floats(ufunc) else None,
         }
+        if isinstance(ufunc, np.ufunc) and ufunc.signature is None:
+            own["flags"] = Flags.ELEMENTWISE
         CATALOG[name] = family._replace(**own | changes)
 
 
 def _add_others(names: Any, family: Traits) -> None:
     """Add the rows of a table of the C library that have no record yet."""
     _add(" ".join(name for name in names if name not in CATALOG), family)
+
+
+def _set_flags(names: str, flags: Flags) -> None:
+    for name in names.split():
+        CATALOG[name] = CATALOG[name]._replace(flags=flags)
 
 
 def _for_dtypes(codes: str) -> Callable[[Any], bool]:
@@ -146,6 +153,11 @@ def _infers_other_axes(call: Any) -> bool:
         return False
     count = 2 if call.function.__name__.endswith("2") else call["s"] and len(call["s"])
     return bool(count) and count < np.ndim(call[0])
+
+
+def _has_unknown_lengths(call: Any) -> bool:
+    """Dask's shapes have NaN for these."""
+    return any(size != size for shape in call.args if type(shape) is tuple for size in shape)
 
 
 def _sums_short_integers(call: Any) -> bool:
@@ -408,7 +420,10 @@ _add(
 _add("broadcast_to", MOVE, chunks="joins.broadcast", parameters="xs", loses_masks=Loss.IF_ENLARGED)
 _add("broadcast_arrays", MOVE, chunks="joins.broadcast_together", loses_masks=Loss.IF_ENLARGED)
 _add("meshgrid", MOVE, chunks="reshapes.meshed", loses_masks=Loss.IF_ENLARGED)
-_add("array asarray", MOVE, chunks="general.converted", grids=Grids.CONVERTED)
+CONVERSION = MOVE._replace(chunks="general.converted", grids=Grids.CONVERTED)
+_add("array", CONVERSION)
+# The second parameter of Dask's function is `allow_unknown_chunksizes`.
+_add("asarray", CONVERSION, leaves_to_dask=lambda call: type(call["dtype"]) is bool)
 _add(
     "fft.fftshift fft.ifftshift",
     MOVE,
@@ -518,7 +533,8 @@ _add("to_hdf5 to_npy to_npy_stack to_zarr to_zarr_group", ACCESS, kind=Kind.WRIT
 _add("save_npy", ACCESS, kind=Kind.WRITE, replay=Replay.NEVER)
 
 QUERY = Traits(Kind.QUERY, masks=Masks.PASSED, replay=Replay.STEPS)
-_add("broadcast_shapes can_cast finfo iinfo iscomplexobj isdtype may_share_memory", QUERY)
+_add("broadcast_shapes", QUERY, leaves_to_dask=_has_unknown_lengths)
+_add("can_cast finfo iinfo iscomplexobj isdtype may_share_memory", QUERY)
 _add("ndim register_chunk_type result_type shares_memory size", QUERY)
 _add("shape", QUERY, dask_names=("array",))
 
@@ -526,3 +542,14 @@ CONTROL = Traits(Kind.CONTROL, masks=Masks.PASSED, replay=Replay.NEVER)
 _add("compute compute_chunk_sizes copy explain item persist store visualize", CONTROL)
 _add("to_dask_dataframe to_delayed to_device to_svg", CONTROL)
 _add("explain_many expression_read settle", CONTROL)
+
+# Besides its ufuncs, these functions of NumPy heed `errstate`.
+
+_set_flags("around astype i0 round sinc", Flags.ELEMENTWISE)
+for _names in (
+    "average cov mean median nanmean nanprod nanstd nansum nanvar prod ptp std sum trace var",
+    "cumprod cumsum cumulative_prod cumulative_sum diff ediff1d gradient nancumprod nancumsum",
+    "fft.fft fft.fft2 fft.fftn fft.ifft fft.ifft2 fft.ifftn fft.irfft fft.rfft fft.rfft2 fft.rfftn",
+    "cross dot inner kron linalg.norm linalg.vector_norm matmul matvec outer tensordot vecdot vecmat",
+):
+    _set_flags(_names, Flags.ACCUMULATED)

@@ -17,6 +17,7 @@ import numpy as np
 
 from tessera import _core
 from tessera._graph.layout.parts import this_thread
+from tessera.array._base import errstate
 
 if TYPE_CHECKING:
     from tessera.array._classes.array import Array
@@ -29,7 +30,7 @@ COMPOSED = {"clip", "nanargmax", "nanargmin", "nanstd", "nanvar", "nextafter", "
 ROUTINES = ("assign", "dot", "matmul", "roll", "slice", "transpose")
 
 BY_NAME: dict[str, Callable[..., Array | None]] = {
-    name: _core.shortcut(name, SCALARS, this_thread)
+    name: _core.shortcut(name, SCALARS, this_thread, errstate.changed, errstate.strict_modes)
     for name in (*_core.ELEMENTWISE, *_core.REDUCTIONS, *ROUTINES)
     if name not in COMPOSED
 }

@@ -71,6 +71,14 @@ class Replay(enum.Enum):
     NEVER = enum.auto()  # it needs the real array at once
 
 
+class Flags(enum.Enum):
+    """The floating-point errors that NumPy reports. `array/_classes/float_errors.py` finds them."""
+
+    NONE = enum.auto()
+    ELEMENTWISE = enum.auto()  # those of NumPy's element-wise function of the same name
+    ACCUMULATED = enum.auto()  # those of the sums and products that make an element
+
+
 class Traits(NamedTuple):
     """What is known about a public function, or about the C library's operation of the same name."""
 
@@ -88,6 +96,8 @@ class Traits(NamedTuple):
 
     # NumPy's ufunc, if it computes short integers in float16 or float32. The public entry does too.
     short_floats: Any = None
+
+    flags: Flags = Flags.NONE
 
     masks: Masks = Masks.NONE
     # Whether the rule applies to a call, whose arguments this function finds by their names.
@@ -112,7 +122,7 @@ class Traits(NamedTuple):
 
     # The names of the first parameters, if Dask has others than NumPy or takes them by name.
     dask_names: tuple[str, ...] = ()
-    # In Dask mode, Dask's function gets the calls that Tessera refuses.
+    # In Dask mode, Dask's function gets the calls that Tessera declines.
     falls_back: bool = True
     # It also gets the calls for which this is true, because NumPy or Dask have a way of their own.
     leaves_to_dask: Callable[[Any], bool] | None = None

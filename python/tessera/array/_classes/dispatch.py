@@ -24,16 +24,18 @@ from tessera._runtime.dry_run import ComputeNeeded, dry_run
 from tessera._runtime.errors import UndeclaredError
 from tessera._util import hooks
 from tessera._util.nested import leaves, mapped
-from tessera.array._base import shortcuts
+from tessera.array._base import errstate, shortcuts
 from tessera.array._base.adapt import CORRECTABLE, MASKS, UNSIZED, need_of
 from tessera.array._base.catalog import traits_of
-from tessera.array._base.delegation import REFUSALS, after_refusal, left_to_dask
+from tessera.array._base.delegation import REFUSALS, is_declined, left_to_dask
 from tessera.array._base.mask_flags import CLEAR, clearness
 from tessera.array._base.traits import Kind, Loss, Masks, Replay
 from tessera.array._chunking.calls import Call, apply_rule
 from tessera.array._chunking.table import rule_of
+from tessera.array._classes.float_errors import obeyed
 from tessera.array._classes.frames import apply_to_frames
 from tessera.array._classes.mask_loss import with_loss_of_masks
+from tessera.array._classes.rehearsal import check_limits
 from tessera.array._classes.short_floats import has_short_integers, with_short_floats
 from tessera.array._functions import recorded
 from tessera.array._functions.whole_calls import replayable_call
@@ -171,7 +173,10 @@ def _here_or_by_dask(
     try:
         return dispatch(name, function, args, options)
     except REFUSALS as refusal:
-        if (made := after_refusal(refusal, name, args, options)) is NotImplemented:
+        if not is_declined(refusal, function, args, options):
+            raise
+        check_limits(name, function, args, options)
+        if (made := left_to_dask(name, args, options, refusal)) is NotImplemented:
             raise
     return made
 
@@ -186,6 +191,8 @@ def enter(name: str, function: Callable[..., Any], args: Any, options: dict[str,
     is_special = (
         traits.leaves_to_dask and args and traits.leaves_to_dask(Call(function, args, options))
     )
+    if is_special or need_of(args) >= MASKS:
+        check_limits(name, function, args, options)
     if is_special and (made := left_to_dask(name, args, options)) is not NotImplemented:
         return made
     if traits.loses_masks is Loss.NEVER:
@@ -214,6 +221,8 @@ def dispatching(name: str, function: Callable[..., Any]) -> Callable[..., Any]:
             args = (*args, options.pop(names[len(args)]))
         if joins and args and isinstance(args[0], Iterator):
             args = (list(args[0]), *args[1:])
+        if errstate.changed() is not None:
+            return obeyed(name, partial(enter, name, function), args, options)
         return enter(name, function, args, options)
 
     return function if traits.kind is Kind.CONTROL else call

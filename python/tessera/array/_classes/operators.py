@@ -14,10 +14,11 @@ from tessera import _core
 from tessera._graph.collections import has_grid
 from tessera._graph.task_graph import Deferred
 from tessera._util import hooks
-from tessera.array._base import shortcuts
+from tessera.array._base import errstate, shortcuts
 from tessera.array._base.adapt import CORRECTABLE, MASKS, need_of
 from tessera.array._base.dtypes import is_encoded
 from tessera.array._classes.dispatch import dispatch, dispatching
+from tessera.array._classes.float_errors import obeyed
 from tessera.array._classes.protocol import has_own_way
 from tessera.array._functions.origins import arrays_in, bare, replayable
 from tessera.array._ops import convert
@@ -137,6 +138,11 @@ def _binary(function: Callable[..., Array], swapped: bool) -> Callable[[Array, A
     is_recorded = name in OF_MASKED_ARRAYS or name in COMPARISONS.values()
     recording = _as_operator(function) if is_recorded else function
 
+    def run(operands: Any, options: dict[str, Any]) -> Any:
+        if (need := need_of(operands)) == MASKS:
+            return _with_masks(name, *operands)
+        return dispatch(name, recording if need == CORRECTABLE else function, operands, options)
+
     def operate(self: Array, other: Any, modulus: Any = None, /) -> Any:
         if modulus is not None:  # of pow() with three arguments
             return NotImplemented
@@ -152,9 +158,9 @@ def _binary(function: Callable[..., Array], swapped: bool) -> Callable[[Array, A
             self = self.astype("int8")
         operands = (other, self) if swapped else (self, other)
         try:
-            if (need := need_of(operands)) == MASKS:
-                return _with_masks(name, *operands)
-            return dispatch(name, recording if need == CORRECTABLE else function, operands, {})
+            if errstate.changed() is not None:
+                return obeyed(name, run, operands, {})
+            return run(operands, {})
         except TypeError:
             if not compares or not _are_unlike(self, other):
                 raise

@@ -13,7 +13,6 @@ import numpy as np
 from tessera import _core
 from tessera._graph.collections import has_grid
 from tessera._graph.compute import compute
-from tessera._runtime.errors import UndeclaredError
 from tessera._util import hooks, policy
 from tessera._util.nested import leaves
 from tessera._util.warnings import warn
@@ -21,7 +20,7 @@ from tessera.array._base import shortcuts
 from tessera.array._base.adapt import MASKS, need_of
 from tessera.array._base.catalog import traits_of
 from tessera.array._base.chunk_types import is_operand_type
-from tessera.array._base.delegation import function_of_dask, is_delegated
+from tessera.array._base.delegation import function_of_dask, is_declined, is_delegated
 from tessera.array._base.encoded import has_fixed_size
 from tessera.array._base.mask_flags import CLEAR, clearness
 from tessera.array._base.missing import NEAREST
@@ -172,7 +171,7 @@ def _here_or_in_memory(
     try:
         return own(*args, **options)
     except (TypeError, NotImplementedError) as refusal:
-        if isinstance(refusal, UndeclaredError) or not is_left_to_numpy():
+        if not is_declined(refusal, own, args, options) or not is_left_to_numpy():
             raise
     return _in_memory(function, args, options)
 

@@ -17,6 +17,8 @@ from tessera import _core
 from tessera._graph.annotations import annotated_retries
 from tessera._runtime.chunk_sizes import total
 from tessera._runtime.sessions import current
+from tessera._serialize.registry import registered
+from tessera.array._base import errstate
 from tessera.array._base.chunks import Sizes, packed
 
 if TYPE_CHECKING:
@@ -58,6 +60,13 @@ def _of_stored_form(x: Array, dtype: np.dtype[Any]) -> Array:
     return x.view(dtype)[..., 0] if dtype.kind == "c" else x.view(dtype)
 
 
+@registered
+def _run_raising(kernel: Kernel, kinds: Sequence[str], task: Task) -> Sequence[Any]:
+    modes: dict[str, Any] = dict.fromkeys(kinds, "raise")
+    with np.errstate(**modes):
+        return kernel(task)
+
+
 def apply(
     kernel: Kernel,
     inputs: Sequence[Array],
@@ -74,6 +83,9 @@ def apply(
     from tessera.array._functions.execution import FunctionHandle
     from tessera.array._functions.watched import innermost
 
+    # As in memory, the settings of the call hold, wherever and whenever the function runs.
+    if kinds := [kind for kind, mode in errstate.strict_modes().items() if mode == "raise"]:
+        kernel = functools.partial(_run_raising, kernel, kinds)
     # Equal calls have the same kernel (merging.py). The earlier result is used while it exists.
     retries = annotated_retries()
     key = id(innermost(kernel)), retries, *(x._node for x in inputs), *_declared(results)

@@ -9,6 +9,7 @@ from typing import Any
 import numpy as np
 
 from tessera._graph.tasks import ChunkIndex
+from tessera._runtime.errors import DeclinedTypeError
 from tessera.array._base.chunk_types import as_chunk, is_scipy, meta_of, sample_like
 from tessera.array._base.chunks import Chunking, common_chunking, is_unknown
 from tessera.array._functions.apply import quietly
@@ -124,7 +125,7 @@ def elementwise(function: Function, *operands: Any, dtype: Any = None) -> Any:
 def cast(x: Grid, dtype: np.dtype[Any]) -> Grid:
     """Convert the elements to another dtype."""
     if x.dtype.hasobject and dtype.kind in "mM" and np.datetime_data(dtype)[0] == "generic":
-        raise TypeError(f"astype: converting objects needs a unit, as in '{dtype}[us]'")
+        raise DeclinedTypeError(f"astype: converting objects needs a unit, as in '{dtype}[us]'")
     if x.dtype == dtype and x.dtype.metadata == dtype.metadata:
         return x
     made: Grid = elementwise(operator.methodcaller("astype", dtype), x, dtype=dtype)

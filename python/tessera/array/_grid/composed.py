@@ -84,7 +84,9 @@ def _select(conditions: Sequence[Any], choices: Sequence[Any], otherwise: Any) -
 def _diff(x: Any, times: int, axis: int) -> Any:
     if times < 0:
         raise ValueError(f"diff: the order must not be negative, but is {times}")
-    for _ in range(times):
+    for step in range(times):
+        if step > 0 and x.shape[axis] == 0:
+            break
         later, earlier = x[along(axis, slice(1, None))], x[along(axis, slice(-1))]
         x = later != earlier if x.dtype == bool else later - earlier
     return x

@@ -23,6 +23,7 @@ from tessera._graph.compute import compute
 from tessera._graph.delayed import Delayed
 from tessera._graph.retries import Retries, count_for
 from tessera._graph.tasks import ChunkIndex, task
+from tessera._runtime.errors import DeclinedValueError
 from tessera._runtime.limits import check_chunk_objects
 from tessera._serialize.tokens import key_of
 from tessera.array._base.chunk_types import meta_of
@@ -165,7 +166,7 @@ class Grid:
         if not is_unknown(self.shape if axes is None else [self.shape[axis] for axis in axes]):
             return self
         if not self.counts_on_demand:
-            raise ValueError(
+            raise DeclinedValueError(
                 f"{what}: the chunk sizes are unknown for the shape {self.shape}; call "
                 "x.compute_chunk_sizes() first"
             )

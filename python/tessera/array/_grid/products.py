@@ -10,6 +10,7 @@ from typing import Any
 
 import numpy as np
 
+from tessera._runtime.errors import DeclinedTypeError
 from tessera.array._base.chunk_types import as_chunk, is_scipy
 from tessera.array._base.chunks import axes_in, is_unknown
 from tessera.array._functions.apply import quietly
@@ -52,7 +53,7 @@ def _tensordot(first: tuple[int, ...], second: tuple[int, ...], a: Any, b: Any) 
     if not is_scipy(a) and not is_scipy(b):
         return np.tensordot(a, b, axes=(first, second))
     if len(first) != 1 or max(a.ndim, b.ndim) > 2:
-        raise TypeError(
+        raise DeclinedTypeError(
             "tensordot: SciPy's sparse matrices have only products of matrices and vectors"
         )
     made = (a if first[0] == a.ndim - 1 else a.T) @ (b.T if second[0] else b)

@@ -15,6 +15,7 @@ from typing import Any
 import numpy as np
 
 from tessera._graph.tasks import ChunkIndex, task
+from tessera._runtime.errors import DeclinedTypeError
 from tessera._serialize.tokens import tokenize
 from tessera.array._base.chunk_types import as_chunk, concatenated, is_scipy
 from tessera.array._functions.apply import quietly
@@ -56,7 +57,7 @@ def _fold_scipy(name: str, chunk: Any, axes: tuple[int, ...]) -> Any:
         name, chunk = "sum", _with_values(chunk, lambda x: np.where(np.isnan(x.data), 0, x.data))
     chunk = chunk if hasattr(chunk, name) else chunk.tocsr()
     if not hasattr(chunk, name):
-        raise TypeError(f"{name}: SciPy's sparse matrices do not have this reduction")
+        raise DeclinedTypeError(f"{name}: SciPy's sparse matrices do not have this reduction")
     made = densified(getattr(chunk, name)(axis=axes[0] if len(axes) < chunk.ndim else None))
     return np.asarray(made).reshape([1 if a in axes else n for a, n in enumerate(chunk.shape)])
 
@@ -299,7 +300,7 @@ class _Scan:
 def scanned(name: str, x: Grid, axis: int) -> Grid:
     """Apply "cumsum" or "cumprod"."""
     if is_scipy(x.meta):
-        raise TypeError(
+        raise DeclinedTypeError(
             f"{name}: the result would be dense; convert the sparse chunks with map_blocks"
         )
     meta = as_chunk(_scanned(name, axis, sample_of(x)), x.dtype)

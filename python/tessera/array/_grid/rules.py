@@ -15,6 +15,7 @@ import numpy as np
 from tessera import _core
 from tessera._graph.collections import has_grid
 from tessera._graph.compute import compute
+from tessera._runtime.errors import DeclinedValueError
 from tessera._util import policy
 from tessera._util.nested import leaves, mapped
 from tessera._util.warnings import warn
@@ -144,7 +145,7 @@ def apply(name: str, function: Function, args: Any, options: dict[str, Any]) -> 
         args = mapped(in_native_order, args)
     try:
         return _called(name, function, args, options)
-    except ValueError:  # Dask's function may not need the sizes
+    except DeclinedValueError:  # Dask's function may not need the sizes
         is_unsized = any(has_grid(x) and not x._is_counted for x in leaves(args, _core.Array))
         if not is_unsized or (theirs := _of_dask(name, args, options)) is None:
             raise

@@ -6,6 +6,7 @@ from typing import Any
 
 import numpy as np
 
+from tessera._runtime.errors import DeclinedTypeError
 from tessera.array._base.chunk_types import is_scipy
 from tessera.array._classes.operators import COMPARISONS, OPERATORS, SIGNS
 from tessera.array._ops.elementwise.table import ALIASES
@@ -48,7 +49,7 @@ def _of_stored_values(name: str, matrix: Any, operands: Any, options: Any) -> An
 
     are_numbers = all(x is matrix or not np.ndim(x) for x in operands)
     if not are_numbers or np.any(call(np.zeros(1, matrix.dtype))):
-        raise TypeError(
+        raise DeclinedTypeError(
             f"{name}: the result would not be sparse; convert SciPy's chunks first with "
             "x.map_blocks(lambda chunk: chunk.toarray())"
         )
