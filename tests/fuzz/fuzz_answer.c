@@ -38,7 +38,8 @@ LLVMFuzzerTestOneInput(const uint8_t *bytes, size_t byte_count)
     tsi_url_check_form(range, NULL);
     tsi_url_check_redirect("https://origin.invalid", range, NULL);
     const struct tsi_answer_head head = {
-        code, bytes[LENGTH] == 0 ? (int64_t)body.bytes : -1, range, range, range, range, range};
+        code, bytes[LENGTH] == 0 ? (int64_t)body.bytes : -1, range, range, range, range, range,
+        range};
     tsi_answer_begin(&answer, &head);
     bool goes_on = true;
     for (size_t at = 0, piece = bytes[PIECE] + 1U; at < body.bytes && goes_on; at += piece) {
