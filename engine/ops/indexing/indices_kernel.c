@@ -114,7 +114,8 @@ tsi_resources_order_places(const tess_task *task)
 }
 
 // The indices that put places in the order of the chunks that they name, or with `is_back` the
-// indices that undo this. Places of one chunk keep their order.
+// indices that undo this. Places of one chunk keep their order. A second input has the counts that
+// the places must have.
 tess_status
 tsi_function_order_places(tess_task *task)
 {
@@ -127,6 +128,16 @@ tsi_function_order_places(tess_task *task)
     int64_t *next = task->take(task, tsi_resources_order_places(task).workspace_bytes);
     if (next == NULL || !count_places(task, order.step, next, order.receivers)) {
         return tsi_function_refuse(task);
+    }
+    const tess_box *counted = task->input_count > 1 ? &task->inputs[1] : nullptr;
+    if (counted != nullptr && (counted->dtype != TESS_I64 || counted->count != order.receivers)) {
+        return tsi_function_refuse(task);
+    }
+    if (counted != nullptr &&
+        memcmp(counted->data, next, (size_t)order.receivers * sizeof *next) != 0) {
+        return task->fail(task, TESS_ESHAPE,
+                          "the source of the indices has changed since they were counted; index "
+                          "again, or persist the indices");
     }
     for (int64_t c = 0, sum = 0; c < order.receivers; c++) {
         sum += next[c];

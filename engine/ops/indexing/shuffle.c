@@ -25,6 +25,7 @@ struct shuffle {
     int64_t senders;
     int64_t receivers;
     int64_t *counts; // [sender][receiver]
+    bool is_listed;  // the places are a part of the plan, so they cannot change
     int64_t first;   // sender of the batch
     int64_t end;
 };
@@ -84,6 +85,7 @@ open_shuffle(struct shuffle *shuffle, tess_array *x, tess_array *places, const i
     shuffle->senders = shuffle->places->grid.axis[0].count;
     shuffle->receivers = grid.axis[shuffle->axis].count;
     const bool ok = tsi_builder_ok(builder, shuffle->x) && tsi_builder_ok(builder, shuffle->places);
+    shuffle->is_listed = listed != NULL;
     shuffle->counts = ok ? count_pieces(shuffle, listed) : NULL;
     return shuffle->counts != NULL;
 }
@@ -120,7 +122,17 @@ order(const struct shuffle *shuffle, bool is_back)
 {
     const struct tsi_step step = {
         TSI_RUN(order_places, shuffle->step, shuffle->receivers, is_back)};
-    return tsi_step_map(step, take_batch(shuffle, shuffle->places, 0));
+    tess_array *places = take_batch(shuffle, shuffle->places, 0);
+    if (shuffle->is_listed || !shuffle->places->may_change) {
+        return tsi_step_map(step, places);
+    }
+    const int64_t receivers = shuffle->receivers;
+    const struct tsi_axis cut =
+        tsi_axis_regular((shuffle->end - shuffle->first) * receivers, receivers);
+    tess_array *counts =
+        tsi_points_array(shuffle->builder, &shuffle->counts[shuffle->first * receivers], cut);
+    const struct tsi_call_input inputs[] = {tsi_call_chunks(places), tsi_call_chunks(counts)};
+    return tsi_step_make(step, inputs, 2);
 }
 
 // Each chunk of `x` along `axis` cut into a piece for each target, in the order of the targets.

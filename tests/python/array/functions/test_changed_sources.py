@@ -157,6 +157,17 @@ def test_an_operand_that_is_computed_at_the_call_is_checked(call):
         result.compute()
 
 
+def test_indices_that_were_counted_for_a_shuffle_are_checked():
+    size = 2**21 + 5  # more than one task gathers from
+    values, lazy = lent([size - 1, 3, 0, size // 2, 7, 3])
+    taken = da.arange(size, chunks=2**19)[lazy + 0]
+    values[1] = 4
+    assert_array_equal(taken.compute(), values)
+    values[1] = size - 2
+    with pytest.raises(ValueError, match=CHANGED):
+        taken.compute()
+
+
 def test_a_delayed_source_is_counted_in_passing():
     def load(number):
         calls.append(number)
