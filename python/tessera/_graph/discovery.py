@@ -13,7 +13,7 @@ from typing import Any
 
 from tessera import _core
 from tessera._graph import expressions
-from tessera._graph.collections import as_deferred, is_expression
+from tessera._graph.collections import arrays_of, as_deferred, is_expression
 from tessera._graph.delayed import _itself, needs_the_queue
 from tessera._graph.expressions import CHUNK, TARGET, Layout, handles_of
 from tessera._graph.holds import Hold
@@ -260,7 +260,7 @@ class Discovery:
             node.function = Template(call)
         node.inputs = [x for x in node.args if isinstance(x, Node)] or ()
 
-    def _corrected(self, x: Any) -> Any:
+    def _corrected(self, x: Any, *, holds_more: bool) -> Any:
         """Return what a write takes for `x`. Its targets were made for the declared shape."""
         if x._is_pending:
             from tessera._graph.evaluation import resolve
@@ -270,15 +270,17 @@ class Discovery:
         if real is None or real is x or real.chunks != x.chunks:
             return x
         if is_expression(x) and (parts := in_parts(x)) is not x:  # the write may read these instead
-            self._corrected(parts)
-        return self.how.memo.resolver.for_store(x, real, self.how)
+            self._corrected(parts, holds_more=holds_more)
+        return self.how.memo.resolver.for_store(x, real, self.how, holds_more=holds_more)
 
     def _write(self, args: tuple[Any, ...]) -> Request:
         self.how.memo.has_writes = True
-        write = args[0].snapshot.with_arrays(self._corrected)
+        targets = [x.snapshot if type(x) is Captured else None for x in args[1:]]
+        coarse = args[0].snapshot.less_precise_than(targets)
+        ids = {id(part) for x in coarse for part in arrays_of(x)}
+        write = args[0].snapshot.with_arrays(lambda x: self._corrected(x, holds_more=id(x) in ids))
         if (resolver := self.how.memo.resolver) is not None:
-            targets = [x.snapshot if type(x) is Captured else None for x in args[1:]]
-            resolver.check_producers(args[0].snapshot.less_precise_than(targets), self.how)
+            resolver.check_producers(coarse, self.how)
         self.writes.append(write)
         arrays = list(filter(is_expression, write.parts()))
         call, inputs = self.with_references((partial(_bound, write), args[1:], {}))

@@ -386,7 +386,10 @@ def to_npy(self: Array, path: str | os.PathLike[str], quick: bool = False) -> No
     """
 
     def save(real: Any, how: Scheduling | None) -> None:
+        from tessera.array._functions.resolver import without_cutting
+
         x = expression_of(real if has_mask(self) else with_invalid_as_nan(real), "to_npy")
+        x = without_cutting(x, self.dtype)
         save_npy(in_parts(x if x.dtype == self.dtype else cast(x, self.dtype)), path, quick, how)
 
     if is_recorded(self) and self._is_counted:

@@ -11,6 +11,7 @@ from typing import Any
 import numpy as np
 
 from tessera._runtime.errors import UndeclaredFillError
+from tessera.array._base.chunk_types import is_masked_array
 from tessera.array._base.dtypes import DtypeCheck
 from tessera.array._base.mask_flags import fill_bytes, undeclared_mask
 
@@ -29,7 +30,8 @@ class FillCheck(DtypeCheck):
 
     def check(self, chunk: Any) -> None:
         super().check(chunk)
-        if not self.is_wanted or chunk is np.ma.masked or not np.ma.is_masked(chunk):
+        is_masked = is_masked_array(chunk) and chunk is not np.ma.masked and np.ma.is_masked(chunk)
+        if not self.is_wanted or not is_masked:
             return
         found = undeclared_mask(chunk, self.dtype).fill_value
         if fill_bytes(found, self.dtype) == fill_bytes(self._fill_value, self.dtype):

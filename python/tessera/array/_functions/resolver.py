@@ -71,6 +71,13 @@ def _unless_clear(x: Any) -> Any:
     return x.data if isinstance(x, Masked) and x._hides_nothing else x
 
 
+def without_cutting(x: Any, declared: Any) -> Any:
+    """Convert a corrected array that was declared as integers. A value that changes is an error."""
+    if declared.kind not in "biu" or np.can_cast(x.dtype, declared) or not is_expression(x):
+        return x
+    return marshal.apply(_run_as_declared, [x], [(declared, x.chunks)])[0]
+
+
 def _as_declared(x: Any, dtype: Any, chunks: Any) -> Any:
     """Return a corrected result as the engine held it at first, or None if it cannot."""
     if has_grid(x) or x.chunks != chunks:
@@ -294,15 +301,17 @@ class Resolver:
         """Check the dtypes of the functions behind these arrays, even if they are only written."""
         how.memo.operands |= producer_keys(_steps_of(arrays))
 
-    def for_store(self, x: Any, real: Any, how: Scheduling) -> Any:
-        """Return what a write takes for `x`. Its target converts a wider dtype.
+    def for_store(self, x: Any, real: Any, how: Scheduling, *, holds_more: bool) -> Any:
+        """Return what a write takes for `x`. Unless its target `holds_more`, integers must be exact.
 
         A write may also keep `x`, so that it has the same fingerprint in all attempts. Its plan
         then reads the real array in the declared dtype.
         """
         real = real if isinstance(x, Masked) else _unless_clear(real)
         if not isinstance(x, Masked) and (plain := with_invalid_as_nan(real)) is not real:
-            self.for_store(x, plain, how)  # for a write that keeps `x`, and so takes no mask
+            # This is for a write that keeps `x`, and so takes no mask.
+            self.for_store(x, plain, how, holds_more=holds_more)
+        real = real if holds_more else without_cutting(real, x.dtype)
         wider = None if np.can_cast(real.dtype, x.dtype) else real
         if wider is None or real.dtype.kind == x.dtype.kind == "f":
             real = real.astype(x.dtype, copy=False)

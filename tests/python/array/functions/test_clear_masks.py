@@ -149,9 +149,7 @@ def test_a_target_without_a_mask_takes_invalid_results():
     with np.errstate(all="ignore"):
         logarithms = np.log(CLEAR)
     da.store(np.log(in_blocks(CLEAR, [])), target := np.zeros(VALUES.shape))
-    np.testing.assert_allclose(
-        target, logarithms.data if mode.is_dask else logarithms.filled(np.nan)
-    )
+    np.testing.assert_allclose(target, logarithms.filled(np.nan))
 
 
 @pytest.mark.parametrize("make", [da.from_array, lambda data: in_blocks(data, [])])

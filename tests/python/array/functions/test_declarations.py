@@ -186,3 +186,22 @@ def test_a_chunk_that_lacks_a_declared_axis_is_refused():
     movie = da.ones((3, 5, 6, 7), chunks=(1, 5, 6, 7))
     with pytest.raises(ValueError, match=r"shape \(1, 6, 7\) where \(1, 5, 6, 7\) was declared"):
         movie.map_blocks(lambda block: block[0, :1].copy(), dtype=float).compute()
+
+
+WRITES = {
+    "to_zarr": lambda x, path: x.to_zarr(path),
+    "to_hdf5": lambda x, path: x.to_hdf5(path, "v"),
+    "to_npy_stack": lambda x, path: da.to_npy_stack(path, x),
+    "to_netcdf": lambda x, path: xr.Dataset({"v": ("t", x)}).to_netcdf(path),
+    "dataset": lambda x, path: xr.Dataset({"v": ("t", x)}).to_zarr(path),
+    "to_npy": lambda x, path: x.to_npy(path),
+}
+
+
+@pytest.mark.parametrize("name", WRITES)
+def test_a_write_does_not_cut_floats_that_were_declared_as_integers(name, tmp_path):
+    halves = da.arange(4, chunks=2).map_blocks(lambda block: block / 2, dtype=int)
+    with pytest.raises(TypeError, match="does not fit the declared int64"):
+        WRITES[name](halves, tmp_path / "out")
+    halves.store(target := np.zeros(4))
+    assert target.tolist() == [0, 0.5, 1, 1.5]

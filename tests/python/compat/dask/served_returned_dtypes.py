@@ -172,13 +172,13 @@ def test_hundreds_of_operations_use_the_returned_dtype(anywhere):
 
 @pytest.mark.parametrize("translate", ["always", False])
 @pytest.mark.parametrize("producer", ["map_blocks", "delayed", "source", "template"])
-def test_a_chain_that_is_too_long_to_correct_warns(producer, translate):
+def test_a_chain_that_is_too_long_to_correct_is_refused(producer, translate):
     right, wrong = (PRODUCERS[producer](lambda block: block > 7, dtype) for dtype in ("?", "i2"))
     with dask.config.set({"optimization.translate": translate}):
         assert_array_equal(inverted(right, 301).compute(), VALUES <= 7, strict=True)
         x = inverted(wrong, 301)
         for run in x.compute, (x + wrong).compute, lambda: x.store(np.empty(x.shape)):
-            with pytest.warns(UserWarning, match="returned bool, but .* the declared int16"):
+            with pytest.raises(TypeError, match=r"returned bool, but .* the declared int16"):
                 run()
 
 
@@ -249,12 +249,12 @@ def test_factorizations_and_distributions_use_the_returned_dtype(anywhere):
 
 
 @pytest.mark.parametrize("producer", ["map_blocks", "delayed", "source", "template"])
-def test_an_unpickled_array_warns_of_another_dtype(producer):
+def test_an_unpickled_array_refuses_another_dtype(producer):
     right, wrong = PRODUCERS[producer](lambda block: block / 7, "f8") + 1, sevenths(producer) + 1
     for _ in range(2):
         right, wrong = cloudpickle.loads(cloudpickle.dumps((right, wrong)))
         assert_array_equal(right.compute(), VALUES / 7 + 1)
-        with pytest.warns(UserWarning, match="returned float64, but .* the declared float32"):
+        with pytest.raises(TypeError, match=r"returned float64, but .* the declared float32"):
             wrong.compute()
 
 
@@ -280,18 +280,21 @@ def test_a_store_that_returns_its_chunks_keeps_their_digits():
 
 
 @pytest.mark.parametrize("producer", ["map_blocks", "delayed"])
-def test_an_undeclared_mask_is_ignored_where_dask_ignores_it(anywhere, tmp_path, producer):
+def test_an_undeclared_mask_is_treated_as_in_memory(anywhere, tmp_path, producer):
     x = PRODUCERS[producer](lambda block: np.ma.masked_greater(block * 1.0, 50), "f8")
-    found, plain = xr.DataArray(x, dims="x"), xr.DataArray(VALUES * 1.0, dims="x")
+    found, plain = (
+        xr.DataArray(x, dims="x"),
+        xr.DataArray(np.ma.masked_greater(VALUES * 1.0, 50), dims="x"),
+    )
     assert da.where(x > 3, x, -1).compute().tolist() == [-1, -1, 100, 7, -1, 120, 9]
     assert da.ma.where(x > 3, x, -1).compute().tolist() == [-1, -1, None, 7, -1, None, 9]
     for name in "mean", "std", "count":
         rolled = (getattr(one.rolling(x=3), name)().values for one in (found, plain))
         np.testing.assert_allclose(*rolled)
     (shifted,) = dask.compute(found.shift(x=1))
-    assert_array_equal(shifted.values, plain.where(plain < 50).shift(x=1).values)
+    assert_array_equal(shifted.values, plain.shift(x=1).values)
     found.to_netcdf(tmp_path / "a.nc")
-    assert_array_equal(xr.load_dataarray(tmp_path / "a.nc").values, VALUES)
+    assert_array_equal(xr.load_dataarray(tmp_path / "a.nc").values, plain.values)
 
 
 @pytest.mark.parametrize("method", ["linear", "cubic"])

@@ -58,11 +58,12 @@ def _router_for(read: Sources) -> Router | None:
 
 
 def _is_less_precise(x: Any, target: Any) -> bool:
-    """Whether rounding doubles to the dtype of `x` may change what the target stores."""
-    if x.dtype.char not in "efF":
-        return False
+    """Whether converting doubles to the dtype of `x` may change what the target stores."""
     dtype = getattr(target, "dtype", None)
-    return not isinstance(dtype, np.dtype) or dtype.char != x.dtype.char
+    is_other = not isinstance(dtype, np.dtype) or dtype.char != x.dtype.char
+    if x.dtype.kind in "biu":  # an array in memory converts as NumPy does
+        return is_other or isinstance(target, np.ndarray)
+    return is_other and x.dtype.char in "efF"
 
 
 class ObjectWrite(Write):
