@@ -242,7 +242,6 @@ NAMES = {
     "_compat.xarray.backend:TesseraBackend": "_compat.xarray.plugins:TesseraBackend",
     "_daemons:Room": "_distributed.cluster.daemons:WorkDirectory",
     "_modules:offered": "_serialize.registry:registered",
-    "_plan:keepers_of": "_graph.plan:function_handles",
     "_runner:Offer": "_worker.runner:Registration",
     "_served.metadata:Served": "_compat.dask.metadata:DaskDistribution",
     "array._store:_write_and_give_target": "array._ops.io.destination:_write_and_give_target",

@@ -336,11 +336,12 @@ def test_persist_returns_before_its_calls_end(client):
     assert kept.compute() == [4] and x.sum().compute() == 3
 
 
-def test_persist_in_this_process_waits_and_plain_values_get_futures(cluster):
+def test_persist_in_this_process_waits_and_plain_values_stay(cluster):
     with Client(cluster, allow_pickle=False, timeout=PATIENCE) as client:
         with pytest.raises(ZeroDivisionError):
             client.persist(delayed(divmod)(1, 0))
-        assert [one.result() for one in client.compute([delayed(abs)(-1), 5])] == [1, 5]
+        future, plain = client.compute([delayed(abs)(-1), 5])
+        assert (future.result(), plain) == (1, 5)
         with tessera.annotate(retries=1):
             call = delayed(abs)(-1)
         assert call.compute() == 1

@@ -35,6 +35,7 @@ from tessera._runtime.dry_run import dry_run
 from tessera._runtime.errors import UndeclaredValueError
 from tessera._serialize.identity import serial_of
 from tessera._serialize.tokens import given_name, key_of, with_name
+from tessera.array._base.adapt import has_mask
 from tessera.array._base.dtypes import StrictCheck
 from tessera.array._base.encoded import with_origin
 from tessera.array._functions.apply import Kernel, Result, bound_arguments
@@ -175,7 +176,7 @@ class Function(Step):
         for index, part in enumerate(part for x in made for part in arrays_of(x)):
             _core.replace(part, with_origin(part, Output(self, index)))
         for number, x in enumerate(made):
-            if isinstance(x, Masked) and x.dtype.kind in "biuf":
+            if has_mask(x) and x.dtype.kind in "biuf":
                 x._fill_source = self.key, number
         return list(made)
 

@@ -77,6 +77,7 @@ def test_a_function_without_masks_takes_a_source_until_something_is_masked():
         da.partition(x, 1).compute()
 
 
+@pytest.mark.direct
 def test_a_plain_target_takes_a_source_until_something_is_masked():
     with pytest.raises(ValueError, match="cannot hold masked elements"):
         da.from_array(Source(DATA), 3).store(np.zeros(DATA.shape))

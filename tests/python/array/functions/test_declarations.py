@@ -10,6 +10,7 @@ import tessera
 import tessera.array as da
 import xarray as xr
 from numpy.testing import assert_allclose, assert_array_equal
+from places import Source
 
 MASKED_META = np.ma.array([])
 OF_XARRAY = {
@@ -145,9 +146,9 @@ def test_the_blocks_along_a_reduced_dimension_must_agree(argument):
 
 @pytest.mark.parametrize("dtype", ["f8", "M8[s]", "U2"])
 def test_a_plain_target_takes_a_masked_array_only_without_gaps(dtype):
-    data, target = np.arange(3).astype(dtype), np.zeros(3, dtype)
+    data, target = np.arange(3).astype(dtype), Source(np.zeros(3, dtype))
     da.ma.masked_array(da.from_array(data, 2), da.arange(3) > 5).store(target)
-    assert_array_equal(target, data)
+    assert_array_equal(target.data, data)
     with pytest.raises(ValueError, match="cannot hold masked elements"):
         da.ma.masked_array(da.from_array(data, 2), da.arange(3) > 1).store(target)
 

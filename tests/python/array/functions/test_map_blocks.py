@@ -121,6 +121,7 @@ def test_an_exception_is_raised_as_it_is(x):
         x.map_blocks(fail)
 
 
+@pytest.mark.direct
 def test_what_was_not_declared_is_refused(x):
     for function, kind, words in [
         (lambda b: np.stack([b, b]), ValueError, "declared"),

@@ -22,7 +22,7 @@ from tessera._graph.compute import compute
 from tessera._graph.retries import count_for, retried
 from tessera._graph.sources import unwrapped
 from tessera._runtime.chunk_sizes import closed_form
-from tessera._util import versions
+from tessera._util import policy, versions
 from tessera._util.gate import Gate
 from tessera._util.locations import is_zarr_array
 from tessera._util.thresholds import threshold
@@ -57,14 +57,17 @@ def _parts(source: Any, target: Any) -> list[Array]:
         return [source]
     # An object that is no array, such as a proxy for a file, decides itself what a mask means.
     is_writer = not source._was_clear and not hasattr(type(target), "__getitem__")
-    return [source.data, source.mask] if hasattr(target, "mask") or is_writer else [_plain(source)]
+    if hasattr(target, "mask") or is_writer:
+        return [source.data, source.mask]
+    return [_plain(source, target)]
 
 
-def _plain(masked: Any) -> Any:
+def _plain(masked: Any, target: Any) -> Any:
     """Return the elements for a target without a mask. The compute fails if one is missing."""
     if masked._was_clear >= DERIVED:
         return with_invalid_as_nan(masked)
-    if masked._hides_nothing:
+    # NumPy's assignment takes the elements under the mask.
+    if masked._hides_nothing or (policy.drops_masks and isinstance(target, np.ndarray)):
         return masked.data
     message = "store: the target cannot hold masked elements; store x.filled(value) instead"
     return make.require(masked.data, ~masked.mask, message)

@@ -419,7 +419,7 @@ def from_delayed(
         warn("from_delayed: on workers that do not allow pickle, pass retries to compute instead")
     axes = dict(enumerate(shape))
     made = blockwise(_value, list(axes), value, None, new_axes=axes, dtype=dtype, meta=meta)
-    return with_name(made, name)  # type: ignore[no-any-return]
+    return with_name(made, name)
 
 
 def to_delayed(x: Array, optimize_graph: bool = True) -> Any:

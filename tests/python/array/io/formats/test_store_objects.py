@@ -70,6 +70,7 @@ def test_targets_that_cannot_be_written_are_refused():
         x.store(np.zeros(5), regions=([0, 2, 4],))
 
 
+@pytest.mark.direct
 def test_a_target_that_cannot_hold_a_mask_is_refused():
     with pytest.raises(ValueError, match="cannot hold masked elements"):
         da.ma.masked_equal(da.ones(3), 1).store(np.zeros(3))
