@@ -93,7 +93,10 @@ class Program(RuleBasedStateMachine):
     def wrap_sources(self, first, second):
         return multiple(
             *(
-                Lazy(da.from_array(self.sources[i], chunks), lambda _, i=i: self.expected[i].copy())
+                Lazy(
+                    da.from_array(self.sources[i], chunks, copy=False),
+                    lambda _, i=i: self.expected[i].copy(),
+                )
                 for i, chunks in enumerate((first, second))
             )
         )
