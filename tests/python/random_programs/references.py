@@ -188,12 +188,12 @@ def norm_of_durations(a, order, axis):
     return {1: np.sum, np.inf: np.max}[order](abs(a), axis)
 
 
-def saturated(values, dtype, scale=1):
+def saturated(values, dtype):
     """Move floats into the range of an integer dtype, as a cast does with a direct import."""
     if np.dtype(dtype).kind not in "iu" or np.asarray(values).dtype.kind != "f":
         return values
     limits = np.iinfo(dtype)
-    return np.clip(values, float(limits.min) * scale, float(limits.max) * scale)
+    return np.clip(values, float(limits.min), float(limits.max))
 
 
 def _cumulative(name, a, **options):

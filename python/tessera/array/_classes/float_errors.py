@@ -7,7 +7,6 @@ element-wise call on each chunk. For sums and products, the same call on indicat
 results an operand explains that is not finite.
 """
 
-import os
 import sys
 from collections.abc import Callable, Sequence
 from functools import partial
@@ -30,9 +29,14 @@ from tessera.array._ops.elementwise.table import required
 
 Run = Callable[[Any, dict[str, Any]], Any]
 
-ENTRY_FILES = tuple(
-    os.path.join(os.path.dirname(__file__), f"{name}.py")
-    for name in ("array", "dispatch", "float_errors", "operators", "protocol")
+# The files through which a program's call passes. The last has the methods of ufuncs.
+ENTRY_FILES = (
+    *(
+        f"{PACKAGE}array/_classes/{name}.py"
+        for name in ("dispatch", "operators", "protocol", "array")
+    ),
+    __file__,
+    f"{PACKAGE}array/_ops/elementwise/table.py",
 )
 WORDS = {"invalid": "invalid value", "over": "overflow", "under": "underflow"}
 

@@ -37,6 +37,8 @@ CALLS = {
     "diff": np.diff,
     "matmul": lambda x: x[:1] @ x[:1].T,
     "gradient": lambda x: np.gradient(x, axis=0),
+    "outer": lambda x: np.divide.outer(x, x),
+    "reduce": lambda x: np.multiply.reduce(x, 1),
     "max": lambda x: x.max(),
     "function": lambda x: x.map_blocks(np.log) if hasattr(x, "chunks") else np.log(x),
 }

@@ -37,6 +37,7 @@ def test_arithmetic_is_exact_or_raises(function):
         expected = None if a == NAT or (b == NAT and not is_factor) else function(a, b)
         right = da.from_array(np.array([b, b])) if is_factor else durations(b)
         assert_exact(function(durations(a, a), right), [expected] * 2)
+        assert_exact(function(durations(a, a), right[0]), [expected] * 2)
 
 
 @pytest.mark.parametrize(

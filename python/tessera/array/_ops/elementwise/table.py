@@ -147,9 +147,10 @@ def _apply(
     )
 
 
-def _outer(function: Function) -> Function:
+def _outer(name: str) -> Function:
     def outer(a: Any, b: Any, /, **options: Any) -> Array:
         x, y = asarray(a), asarray(b)
+        function: Function = getattr(x.__array_namespace__(), name)
         return function(x[(..., *[None] * y.ndim)], y, **options)
 
     return outer
@@ -190,7 +191,7 @@ def ufunc(name: str, arity: int, apply: Function) -> Function:
     function = by_arity[arity]
     function.__name__ = function.__qualname__ = name
     function.__module__ = "tessera.array"
-    vars(function).update({"outer": _outer(function)} if arity == 2 else {})
+    vars(function).update({"outer": _outer(name)} if arity == 2 else {})
     theirs = vars(np).get(name)
     nout, identity = getattr(theirs, "nout", 1), getattr(theirs, "identity", None)
     vars(function).update(nin=arity, nout=nout, nargs=arity + nout, identity=identity)
