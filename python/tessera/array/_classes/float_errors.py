@@ -29,13 +29,15 @@ from tessera.array._ops.elementwise.table import required
 
 Run = Callable[[Any, dict[str, Any]], Any]
 
-# The files through which a program's call passes. The last has the methods of ufuncs.
+# The files through which a program's call passes.
 ENTRY_FILES = (
-    *(
-        f"{PACKAGE}array/_classes/{name}.py"
-        for name in ("dispatch", "operators", "protocol", "array")
-    ),
     __file__,
+    f"{PACKAGE}array/_classes/array.py",
+    f"{PACKAGE}array/_classes/dispatch.py",
+    f"{PACKAGE}array/_classes/operators.py",
+    f"{PACKAGE}array/_classes/protocol.py",
+    f"{PACKAGE}_compat/dask/ufuncs.py",
+    f"{PACKAGE}array_api.py",
     f"{PACKAGE}array/_ops/elementwise/table.py",
 )
 WORDS = {"invalid": "invalid value", "over": "overflow", "under": "underflow"}
@@ -65,7 +67,8 @@ def _repeat(
 
 
 def _elements(x: Any) -> Any:
-    return asarray(x).data if has_mask(x) else asarray(x)
+    made: Any = asarray(x)
+    return made.data if has_mask(x) else made
 
 
 def _by_numpy(name: str, kinds: Sequence[str], args: Any, options: dict[str, Any]) -> Any:
@@ -88,19 +91,24 @@ def _by_numpy(name: str, kinds: Sequence[str], args: Any, options: dict[str, Any
     if any(map(has_mask, operands)):  # numpy.ma masks the results of the other errors
         kinds = [kind for kind in kinds if kind in ("over", "under")]
     arguments = [x if is_so else None for x, is_so in zip(operands, is_constant, strict=True)]
+    first: Any
     first, *others = np.broadcast_arrays(*arrays) if arrays[1:] else arrays
     repeat = partial(_repeat, name, kinds, arguments, given)
     return first.map_blocks(repeat, *others, dtype=bool, meta=np.empty((0,) * first.ndim, bool))
 
 
+def _is_lazy(x: Any) -> bool:
+    return isinstance(x, _core.Array)
+
+
 def _is_inexact(x: Any) -> bool:
-    return isinstance(x, (_core.Array, np.ndarray)) and x.dtype.kind in "fc"
+    return (_is_lazy(x) or isinstance(x, np.ndarray)) and x.dtype.kind in "fc"
 
 
 def _ones_but(mark: float, test: Callable[[Any], Any], x: Any) -> Any:
     """Return ones with the mask of `x`, and `mark` where the test holds."""
-    made = np.where(test(_elements(x)), mark, 1.0)
-    return asarray(made)._with_mask(asarray(x).mask) if has_mask(x) else made
+    made = asarray(np.where(test(_elements(x)), mark, 1.0))
+    return made._with_mask(x.mask) if has_mask(x) else made
 
 
 def _failures(name: str, kind: str, made: Any, redo: Callable[[Any], Any]) -> Any:
@@ -114,13 +122,11 @@ def _failures(name: str, kind: str, made: Any, redo: Callable[[Any], Any]) -> An
         mark = np.inf if skips_nan else np.nan
         return ~np.isfinite(redo(partial(_ones_but, mark, test)))
 
-    if kind == "invalid" and skips_nan:
-        return np.isnan(made) & meets(np.isinf)
     if kind == "invalid":
-        is_explained = meets(np.isnan)
-        if family is Kind.REDUCTION:  # the mean of no elements is NaN by itself
-            is_explained &= ~meets(partial(np.zeros_like, dtype=bool))
-        return np.isnan(made) & ~is_explained
+        is_met = meets(np.isinf if skips_nan else np.isnan)
+        if family is Kind.REDUCTION:  # the mean of no elements is NaN without any operand
+            is_met &= ~meets(partial(np.zeros_like, dtype=bool))
+        return np.isnan(made) & (is_met if skips_nan else ~is_met)
     if kind == "over" and skips_nan:
         return np.isinf(made) & ~meets(np.isinf)
     if kind == "over":
@@ -157,28 +163,33 @@ def _results(made: Any) -> list[Any]:
     return list(made) if isinstance(made, (tuple, list)) else [made]
 
 
+def _own_handle(x: Any) -> Any:
+    return x.copy() if _is_lazy(x) else x
+
+
 def _with_checks(name: str, modes: dict[str, str], run: Run, args: Any, options: Any) -> Any:
     # An operand may also be the array that `out` changes.
-    before = mapped(lambda x: x.copy() if isinstance(x, _core.Array) else x, (args, options))
+    old_args, old_options = mapped(_own_handle, (args, options))
     made = run(args, options)
     results, is_elementwise = _results(made), traits_of(name).flags is Flags.ELEMENTWISE
     dtypes = "iufcm" if is_elementwise else "fc"
-    if not all(
-        isinstance(x, _core.Array) and not has_grid(x) and x.dtype.kind in dtypes for x in results
-    ):
+    if not all(_is_lazy(x) and not has_grid(x) and x.dtype.kind in dtypes for x in results):
         return made
     if set(modes.values()) != {"raise"}:
         raise NotImplementedError(
             f"{name}: a lazy operation cannot report to the callback of numpy.seterrcall; use the "
             'mode "raise" or "warn"'
         )
-    holds = _by_numpy(name, sorted(modes), *before) if is_elementwise else None
+    holds = _by_numpy(name, sorted(modes), old_args, old_options) if is_elementwise else None
     for number, x in enumerate(results):
+        if any(x._node == one._node for one in leaves((old_args, old_options), _core.Array)):
+            continue  # the call has returned an operand as it was
         own = x.copy()
         if is_elementwise:
             checked = _passed(own, holds, name)
         else:
-            checked = _checked_sum(name, sorted(modes), own, partial(_redo, run, *before, number))
+            redo = partial(_redo, run, old_args, old_options, number)
+            checked = _checked_sum(name, sorted(modes), own, redo)
         if any(x is one for one in leaves((args, options), _core.Array)):
             become(x, checked)
         else:

@@ -36,7 +36,8 @@ def _plain(x: Any) -> Any:
         return x
     if not x._is_counted:
         raise ComputeNeeded
-    return zeros(x.shape, x.dtype.name if x.dtype.kind in "biuf" else "int64", x.chunks)
+    lazy: Any = x
+    return zeros(lazy.shape, lazy.dtype.name if lazy.dtype.kind in "biuf" else "int64", lazy.chunks)
 
 
 def check_limits(name: str, function: Callable[..., Any], args: Any, options: Any) -> None:

@@ -271,7 +271,7 @@ def _changes_unit(a: Any, dtype: DTypeLike | None) -> bool:
     if dtype is None or not isinstance(a, (np.ndarray, np.generic)) or a.dtype.kind not in "mM":
         return False
     new = np.dtype(dtype)
-    return new.kind == a.dtype.kind and np.datetime_data(new) != np.datetime_data(a.dtype)
+    return new.kind == a.dtype.kind and new.name != a.dtype.name
 
 
 def asarray(

@@ -98,3 +98,8 @@ def test_other_settings_add_nothing_to_a_plan():
 def test_a_callback_is_refused():
     with np.errstate(all="call", call=print), pytest.raises(NotImplementedError, match="callback"):
         np.log(da.ones(2))
+
+
+def test_the_functions_of_dask_are_checked_too():
+    with np.errstate(divide="raise"), pytest.raises(FloatingPointError):
+        pytest.importorskip("dask.array").log(da.zeros(2)).compute()
