@@ -1,16 +1,26 @@
 # SPDX-License-Identifier: Apache-2.0
 """The casts of xarray's coders for lazy variables, which raise instead of storing another number."""
 
+import contextvars
+from collections.abc import Callable
 from typing import Any
 
 import numpy as np
 
+from tessera._compat.xarray.patches import _is_ours
 from tessera.array._encodings.time_units import NAT
-from tessera.array._ops.convert import is_of_numbers
+from tessera.array._ops.convert import asarray, is_of_numbers
 from tessera.array._ops.elementwise.table import required, where
 from tessera.array._ops.io.narrowing import cast_checked
 
 OTHER_SIGN = {("i", "true"): "u", ("u", "false"): "i"}  # by the stored kind and `_Unsigned`
+
+# Whether the times in memory that are being written may have been lazy when the write began.
+may_be_loaded = contextvars.ContextVar("may_be_loaded", default=False)
+
+
+def _is_time(attrs: Any) -> bool:
+    return "calendar" in attrs or str(attrs.get("dtype")).startswith("timedelta64")
 
 
 def _subject(name: Any) -> str:
@@ -31,12 +41,11 @@ def with_fill_values(variable: Any, encoded: Any, name: Any) -> Any:
     x, attrs = variable._data, encoded.attrs
     fill = attrs.get("_FillValue", attrs.get("missing_value"))
     dtype = np.dtype(encoded.encoding.get("dtype", encoded.dtype))
-    if encoded is variable or dtype.kind not in "iu" or x.dtype.kind not in "iuf":
+    if dtype.kind not in "iu" or x.dtype.kind not in "iuf":
         return encoded._data
     if np.size(fill) != 1 or not np.isfinite(fill := np.ravel(fill)[0]):
         return encoded._data
-    is_time = "calendar" in attrs or str(attrs.get("dtype")).startswith("timedelta64")
-    is_converted = is_time or "scale_factor" in attrs or "add_offset" in attrs
+    is_converted = _is_time(attrs) or "scale_factor" in attrs or "add_offset" in attrs
     if x.dtype.kind == "f":
         # A number that is stored as it is, and equals the fill value, is a marker of the program's.
         x = x if is_converted else where(x == fill, np.nan, x)
@@ -58,3 +67,15 @@ def in_stored_dtype(variable: Any, encoded: Any, name: Any) -> Any:
     if not is_of_numbers(x.dtype) or not is_of_numbers(dtype) or np.can_cast(x.dtype, dtype):
         return encoded._data
     return _cast(x, dtype, encoded.attrs, name)
+
+
+def checked(step: Callable[[Any, Any, Any], Any], variable: Any, encoded: Any, name: Any) -> Any:
+    """Return the variable that a coder has `encoded`, with the checks of one of the steps above."""
+    if encoded is variable:
+        return encoded
+    if _is_ours(variable._data):
+        return encoded.copy(deep=False, data=step(variable, encoded, name))
+    if may_be_loaded.get() and _is_time(encoded.attrs) and isinstance(variable._data, np.ndarray):
+        old, new = (x.copy(deep=False, data=asarray(x._data)) for x in (variable, encoded))
+        step(old, new, name).compute()
+    return encoded

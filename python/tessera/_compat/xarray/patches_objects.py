@@ -25,7 +25,7 @@ from tessera._compat.xarray.writers.patches import WRITERS
 from tessera._graph.collections import has_grid, lazy_variables
 from tessera._graph.compute import compute
 from tessera._graph.delayed import Delayed
-from tessera._util import policy
+from tessera._util import policy, scoped
 from tessera._util.thresholds import threshold
 from tessera.array._base.adapt import ChunkTypeError
 from tessera.array._grid.arrays import starts_with_date
@@ -90,19 +90,13 @@ def _encode(usual: Function, /, var: Any, *args: Any, **keywords: Any) -> Any:
 @wraps("xarray.coding.variables:CFMaskCoder.encode")
 def _fill_for_file(usual: Function, /, self: Any, variable: Any, name: Any = None) -> Any:
     """A value must not become the fill value."""
-    encoded = usual(self, variable, name)
-    if not _is_ours(variable._data):
-        return encoded
-    return encoded.copy(deep=False, data=packing.with_fill_values(variable, encoded, name))
+    return packing.checked(packing.with_fill_values, variable, usual(self, variable, name), name)
 
 
 @wraps("xarray.coding.variables:NonStringCoder.encode")
 def _convert_for_file(usual: Function, /, self: Any, variable: Any, name: Any = None) -> Any:
     """A value must fit the stored dtype."""
-    encoded = usual(self, variable, name)
-    if not _is_ours(variable._data):
-        return encoded
-    return encoded.copy(deep=False, data=packing.in_stored_dtype(variable, encoded, name))
+    return packing.checked(packing.in_stored_dtype, variable, usual(self, variable, name), name)
 
 
 @wraps("xarray.core.duck_array_ops:isnull", everywhere=True)
@@ -236,13 +230,15 @@ def _take_label(usual: Function, /, label: Any, *args: Any, **keywords: Any) -> 
 @wraps(f"{WRITERS}:dump_to_store", everywhere=True, when=policy.loads_for_xarray)
 def _load_before_writing(usual: Function, /, ds: Any, store: Any, *args: Any, **more: Any) -> Any:
     """xarray chooses units, dtypes and widths for a file only from elements that are in memory."""
-    ds = ds.copy() if any(map(_is_non_numeric, ds.variables.values())) else ds
+    has_lazy = any(map(_is_non_numeric, ds.variables.values()))
+    ds = ds.copy() if has_lazy else ds
     for x in filter(_is_non_numeric, ds.variables.values()):
         if has_grid(x._data) or x.nbytes <= WRITTEN_AT_ONCE_BYTES:
             if type(store).__name__ == "ZarrStore" and x.ndim and x.size:
                 x.encoding = {"chunks": x.data.chunksize} | x.encoding
             x._data = _loaded(x._data)[0]
-    return usual(ds, store, *args, **more)
+    with scoped.variable(packing.may_be_loaded, has_lazy):
+        return usual(ds, store, *args, **more)
 
 
 def _names_index(obj: Any, group: Any) -> bool:

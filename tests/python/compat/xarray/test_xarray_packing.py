@@ -67,6 +67,13 @@ def test_a_later_write_must_fit_the_packing_of_the_store(tmp_path, where):
         lazy([1.0, 400.0]).to_zarr(tmp_path, **where)
 
 
+@pytest.mark.direct
+def test_times_that_are_loaded_for_a_write_must_fit(tmp_path):
+    lazy(dates("2000", "2001")).to_zarr(tmp_path, encoding={"v": dict(SECONDS)})
+    with pytest.raises(OverflowError, match="do not fit int32"):
+        lazy(dates("2002", "2100")).to_zarr(tmp_path, append_dim="x")
+
+
 def test_a_sum_of_the_durations_of_a_group_must_fit():
     x = lazy(np.full(4, 2**62).view("m8[ns]")).v.assign_coords(g=("x", [0, 0, 0, 1]))
     with pytest.raises(OverflowError):
