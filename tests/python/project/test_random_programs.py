@@ -12,8 +12,9 @@ import pytest
 
 SORTING = """
 import json, numpy as np, tessera.array as da
+from tessera._graph.layout.parts import in_parts
 x = da.sort(da.from_array(np.arange(20_000) * 7919 % 20_000, chunks=5000))
-y = da.ones(4096)
+y = in_parts(da.ones(4096))
 print(json.dumps([x.explain(), x.compute().tolist(), y.numblocks[0], int(y.sum())]))
 """
 

@@ -73,7 +73,7 @@ masked = da.ma.masked_greater(da.arange(6, chunks=3), 3)
 print(masked[masked > 1].compute(), da.diff(masked, 2).compute())
 with warnings.catch_warnings(record=True, action="always") as caught:
     print(np.unwrap(x[0]), (x[0] + 1j).astype(float).compute())
-    da.ones(4, chunks=2).map_blocks(lambda block: buffer.fill(block.size), dtype=float).compute()
+    da.ones(4, chunks=2).map_blocks(lambda block: buffer.fill(block.size), dtype=object).compute()
 print({one.category.__name__ for one in caught} >= {"ComplexWarning", "FutureWarning"}, buffer)
 print(da.from_array(buffer, 1, "mine").name, repr(x).startswith("dask.array<"))
 once = xr.Dataset({"v": ("a", [1, 2])}).chunk(a=1)
