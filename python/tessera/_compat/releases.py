@@ -8,7 +8,6 @@ import contextlib
 import functools
 import importlib
 import sys
-import traceback
 from typing import Any, NoReturn
 
 from tessera._util import versions
@@ -103,6 +102,8 @@ def is_held_up(target: str) -> bool:
     try:
         importlib.import_module(module)
     except Exception as error:
+        import traceback
+
         frames = [frame for frame, _ in traceback.walk_tb(error.__traceback__)]
         loading = (x.f_globals["__name__"] for x in frames if x.f_code.co_name == "<module>")
         names = [*loading, error.name or library] if isinstance(error, ImportError) else loading

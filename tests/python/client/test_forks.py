@@ -29,7 +29,7 @@ def hold(value, path):
 """
 
 FORKING = """
-import os, sys, threading, chores, tessera.array as da
+import os, sys, threading, chores, numpy, tessera.array as da
 from tessera.distributed import Client, default_client, wait
 from tessera.celery.result import AsyncResult
 
@@ -39,7 +39,7 @@ done, result = client.submit(lambda: 5), chores.add.delay(1, 2)
 assert (done.result(), result.get()) == (5, 3)
 name = result.id
 pending = [client.submit(chores.hold, 6, "go"),
-           client.compute(da.ones(1).map_blocks(chores.hold, "go", dtype=float).sum())]
+           client.compute(da.ones(1).map_blocks(chores.hold, "go", meta=numpy.ones(0)).sum())]
 late = chores.add.apply_async((1, 2), countdown=999)
 pending[0].add_done_callback(id)
 

@@ -70,7 +70,7 @@ def settings_read_in(path):
 def settings_in_sources():
     """Keys that are built at run time are in the package's own lists."""
     read = {key for path in PACKAGE.rglob("*.py") for key in settings_read_in(path)}
-    known = {*settings_known.HONOURED, *settings.SESSION_OPTIONS}
+    known = {*settings_known.HONOURED, *settings_known.CLUSTERS, *settings.SESSION_OPTIONS}
     return {settings.plain(key) for key in read | known} - {"distributed"}  # a whole section
 
 
