@@ -33,7 +33,6 @@ from tessera._graph.writes import Write, perform
 from tessera._runtime import sessions
 from tessera._serialize import pickling
 from tessera._util.nested import mapped
-from tessera._util.warnings import warn
 
 TASKS_MAX = 128  # of the engine, for one chunk that is computed by itself
 REPEATED_SHARE_MAX = 1.0  # of the engine's work, if all chunks are computed by themselves
@@ -466,8 +465,9 @@ class Discovery:
                 needs_queue = type(call[0]) is Awaited or needs_the_queue(origins.get(key))
                 runs[key] += handle.task_count + needs_queue
         if any(count > 1 and key not in origins for key, count in runs.items()):
-            warn(
-                "compute: each task runs a delayed call again, because its reader was persisted earlier"
+            raise RuntimeError(
+                "compute: each task would run a delayed call again, and could get another result, "
+                "because its reader was persisted earlier; compute that call first, and pass its value"
             )
         for token, handle in handles.items():
             keys = handle.calls.keys

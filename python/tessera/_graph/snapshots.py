@@ -5,6 +5,8 @@ A program may change a list or a NumPy array after it has passed it to a deferre
 must still see the old contents. But a function may also write to its argument, such as an output
 buffer, and then it needs the object itself. So a function receives the original if that still
 equals the snapshot, or if a deferred call has written to it before. Otherwise it receives a copy.
+
+A large array is not copied. Only a sample of it is kept, and the call fails if that has changed.
 """
 
 import contextlib
@@ -19,6 +21,17 @@ import numpy as np
 from tessera._util.nested import MAPPINGS, SEQUENCES, parts_of, rebuilt
 
 ARRAY_BYTES_MAX = 2**20  # larger NumPy arrays are passed by reference
+SAMPLE_SIZE = 1024
+
+
+class _Sample:
+    """Evenly spaced elements of a large array, and its last one."""
+
+    def __init__(self, array: Any) -> None:
+        self.elements = (
+            array.flat[:: array.size // SAMPLE_SIZE | 1].tobytes(),
+            array.flat[-1:].tobytes(),
+        )
 
 
 def _copied(value: Any) -> Any:
@@ -34,6 +47,8 @@ def _copied(value: Any) -> Any:
 
 
 def _is_same(one: Any, other: Any) -> bool:
+    if type(other) is _Sample:
+        return _Sample(one).elements == other.elements
     kind = type(one)
     if one is other or kind is not type(other):
         return one is other
@@ -82,11 +97,16 @@ _originals: weakref.WeakValueDictionary[int, _Original] = weakref.WeakValueDicti
 class Captured:
     """An argument as it was when the call was made. It is a leaf for traversals."""
 
-    __slots__ = ("_original", "snapshot")
+    __slots__ = ("_original", "_sample", "snapshot")
 
     def __init__(self, value: Any, by_reference: bool = False) -> None:
         self.snapshot, self._original = value, None
+        self._sample: _Sample | None = None
         if by_reference:
+            return
+        if type(value) is np.ndarray and value.nbytes > ARRAY_BYTES_MAX:
+            self._sample = _Sample(value)
+            self._original = _originals.setdefault(id(value), _Original(value))
             return
         known = _originals.get(id(value))
         with contextlib.suppress(RecursionError):  # a list that holds itself is not copied
@@ -100,7 +120,7 @@ class Captured:
         return self
 
     def __reduce__(self) -> tuple[Any, ...]:
-        return Captured, (self.snapshot, self._original is None)
+        return Captured, (self.for_workers(), self._original is None)
 
     def __dask_tokenize__(self) -> Any:
         return self.snapshot
@@ -110,17 +130,29 @@ class Captured:
         """The object that was passed."""
         return self.snapshot if self._original is None else self._original.value
 
+    def for_workers(self) -> Any:
+        """Return the snapshot. That of a large array must still have the values of the call."""
+        if self._sample is None:
+            return self.snapshot
+        with self.lent() as array:
+            return array
+
     @contextlib.contextmanager
     def lent(self) -> Iterator[Any]:
         """Provide the object that the function receives, for the duration of its call."""
         original = self._original
         if original is None:
             yield self.snapshot
-        elif original.lend(self.snapshot):
+        elif original.lend(self._sample or self.snapshot):
             try:
                 yield original.value
             finally:
                 original.take_back()
+        elif self._sample is not None:
+            raise RuntimeError(
+                f"an array of shape {self.snapshot.shape} was changed after it was passed to a "
+                "function that runs later, and was too large to be copied; pass a copy of it"
+            )
         else:
             yield (private := _copied(self.snapshot))
             if not _is_same(private, self.snapshot):

@@ -71,7 +71,7 @@ def _call_of(node: Node) -> Any:
     def fill(leaf: Any) -> Any:
         if type(leaf) is ResultReference:
             return values[leaf.number]
-        return leaf.snapshot if type(leaf) is Captured else leaf
+        return leaf.for_workers() if type(leaf) is Captured else leaf
 
     return mapped(fill, node.function.call)
 

@@ -153,3 +153,24 @@ def test_a_selection_is_counted_by_each_compute(anywhere):
     same(chosen.compute(), [1, 1])
     a[2] = 5
     same(chosen.compute(), [1, 1, 5])
+
+
+def test_a_large_buffer_that_is_filled_again_is_refused(anywhere):
+    buffer, calls, arrays = np.zeros(2**18), [], []
+    for step in range(3):
+        buffer[:] = step
+        calls.append(delayed(np.mean)(buffer))
+        arrays.append(da.ones(2).map_blocks(lambda x, more: x * more[0], buffer, meta=buffer[:0]))
+    for stale in (calls[0], arrays[1]):
+        with pytest.raises(RuntimeError, match="too large to be copied"):
+            stale.compute()
+    assert (calls[2].compute(), arrays[2].sum().compute()) == (2, 4)
+
+
+def test_calls_may_fill_the_parts_of_a_large_buffer():
+    def fill(buffer, row):
+        buffer[row] = row + 1
+
+    buffer = np.zeros((4, 2**16))
+    delayed(list)([delayed(fill)(buffer, row) for row in range(4)]).compute()
+    assert buffer.mean(axis=1).tolist() == [1, 2, 3, 4]
