@@ -80,7 +80,8 @@ def test_no_more_files_read_the_mode():
 def test_only_warnings_and_reports_look_at_callers():
     found = files_with(r"\b_getframe\b|\bf_back\b|inspect\.(stack|currentframe)|extract_stack")
     # The log of reads does not warn of the directories that an import lists.
-    allowed = {"_util/warnings.py", "_runtime/accesses.py"}
+    # numpy.errstate does not apply to the values that the package computes and discards.
+    allowed = {"_util/warnings.py", "_runtime/accesses.py", "array/_classes/float_errors.py"}
     reports = ("_timing/", "_verify/")
     assert {path for path in found if not path.startswith(reports)} == allowed
 
