@@ -28,7 +28,7 @@ ATTEMPTS = 16  # to add a step
 REFUSED_SHARE = 0.04  # of the steps that NumPy refuses, with which a program ends all the same
 NEGATIVE_SHARE = 0.3  # of the axes
 ELEMENTS_MAX = 60_000
-STEP_BYTES_MAX = 2**30
+STEP_BYTES_MAX = 2**31  # numbagg reserves 1 GiB of addresses, and LLVM aborts if none are left
 PIPELINE_SHAPE = 120, 18, 20  # larger than the lowest memory limits of the engine "tight"
 
 SETUP = (
