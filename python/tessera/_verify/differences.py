@@ -22,6 +22,7 @@ from tessera._verify.summaries import (
 
 RTOL_BY_BITS = {16: 1e-2, 32: 1e-4, 64: 1e-9}
 PACKED_ATOL = 2.0  # rounding can move a packed value to the next integer
+PACKING, PACKING_RTOL = ("scale_factor", "add_offset"), 1e-9  # programs compute them from the data
 INDEX_STEP_SHARE = 0.25  # by which rounding may move the labels of a dimension
 OTHER_ORDER = "the same values are in another order"
 CANCELLED = "beside the larger elements, that may be rounding; --atol can allow it"
@@ -271,6 +272,13 @@ def _by_magnitude(
     return found._replace(doubt=NEAR_ZERO) if errors.may_be_all_noise() else found
 
 
+def _are_close(theirs: str, ours: str) -> bool:
+    try:
+        return math.isclose(float(theirs), float(ours), rel_tol=PACKING_RTOL)
+    except ValueError:
+        return False
+
+
 def of_types(dask: Summary, tessera: Summary) -> str:
     """Describe a difference that does not depend on the values, if there is one."""
     if dask.dtype != tessera.dtype:
@@ -278,7 +286,7 @@ def of_types(dask: Summary, tessera: Summary) -> str:
     names = dask.labels.keys() | tessera.labels.keys()
     for name in sorted(names, key=lambda x: (x.startswith(ATTRIBUTE), x)):
         theirs, ours = (one.labels.get(name, "missing") for one in (dask, tessera))
-        if theirs != ours:
+        if theirs != ours and not (name in PACKING and _are_close(theirs, ours)):
             return f"{name} is {_both(theirs, ours)}"
     return ""
 

@@ -182,6 +182,10 @@ def own_function(name: str, args: Any, options: dict[str, Any]) -> Any:
     package, _, name = name.rpartition(".")
     if package == "Array" and installed.is_installed():
         return getattr(installed.own(installed.CORE, "Array"), name, None)
+    if name == "percentile" and leaves(
+        (args, options), da.ma.MaskedArray
+    ):  # Dask's makes up values
+        return None
     if not package and options.keys() <= {"dtype"} and traits_of(name).takes_frames:
         return partial(_on_chunks, name)
     for file in [package] if package else (*ARRAY_FILES, "overlap"):

@@ -35,6 +35,11 @@ def _graph_of(tasks: Tasks, has_plan: bool) -> dict[Hashable, Any]:
     return graph | {("engine", step): (engine,) for step in range(STEPS * has_plan)}
 
 
+def _private(value: Any) -> Any:
+    """Copy an array that enters or leaves a cache, since the program may change its results."""
+    return value.copy() if hasattr(type(value), "__array__") and hasattr(value, "copy") else value
+
+
 def _values_in(graph: Mapping[Hashable, Any], keys: Iterable[Hashable]) -> dict[Hashable, Any]:
     """Return the entries of a graph that are no longer tasks.
 
@@ -45,9 +50,9 @@ def _values_in(graph: Mapping[Hashable, Any], keys: Iterable[Hashable]) -> dict[
         entry = graph.get(key)
         is_task = type(entry) is tuple and len(entry) > 0 and callable(entry[0])
         if isinstance(entry, spec.DataNode):
-            values[key] = entry.value
+            values[key] = _private(entry.value)
         elif not (is_task or entry is None or isinstance(entry, spec.GraphNode)):
-            values[key] = entry
+            values[key] = _private(entry)
     return values
 
 
@@ -130,7 +135,7 @@ class Observer:
         is_reported = self._begin(key)
         result = job()
         if is_reported:
-            self._end(key, result)
+            self._end(key, result if self.cache is None else _private(result))
         return result
 
     @property
@@ -145,13 +150,13 @@ class Observer:
         with self._lock:
             cache = self.cache
             if cache is not None and (value := cache.data.get(key)) is not None:
-                return value
+                return _private(value)
         start = time.perf_counter()
         value = job()
         if cache is not None and (size := size_of(value)) is not None:
             cost = (time.perf_counter() - start) / (size + ENTRY_BYTES) / 1e9  # as in Dask
             with self._lock:
-                cache.put(key, value, cost=cost, nbytes=size + ENTRY_BYTES)
+                cache.put(key, _private(value), cost=cost, nbytes=size + ENTRY_BYTES)
         return value
 
     def cached(self, kernel: Any, name: Hashable) -> Any:

@@ -115,11 +115,9 @@ def _keeping_declarations(name: str, function: Callable[..., Any], args: Any) ->
 
 
 def _reduced(name: str, declared: np.dtype[Any], x: Any, **options: Any) -> Any:
-    """Replay a reduction. As in Dask, sums of floats have the dtype that was declared."""
+    """Replay a reduction. As in Dask, sums have at least the dtype that was declared."""
     x = widened(x, declared) if traits_of(name).uses_declared_dtype else x
-    made = internal.call(name, x, **options)
-    is_wider = made.dtype == x.dtype != declared and declared.kind == x.dtype.kind == "f"
-    return made.astype(declared) if is_wider and not name.endswith(("min", "max")) else made
+    return internal.call(name, x, **options)
 
 
 def reduction(name: str, args: tuple[Any, ...]) -> Any:

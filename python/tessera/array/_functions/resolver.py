@@ -72,8 +72,9 @@ def _unless_clear(x: Any) -> Any:
 
 
 def without_cutting(x: Any, declared: Any) -> Any:
-    """Convert a corrected array that was declared as integers. A value that changes is an error."""
-    if declared.kind not in "biu" or np.can_cast(x.dtype, declared) or not is_expression(x):
+    """Convert a corrected array to a lower kind of numbers. A value that changes is an error."""
+    may_cut = declared.kind in "biu" or x.dtype.kind == "c" != declared.kind
+    if not may_cut or np.can_cast(x.dtype, declared) or not is_expression(x):
         return x
     return marshal.apply(_run_as_declared, [x], [(declared, x.chunks)])[0]
 
@@ -302,7 +303,7 @@ class Resolver:
         how.memo.operands |= producer_keys(_steps_of(arrays))
 
     def for_store(self, x: Any, real: Any, how: Scheduling, *, holds_more: bool) -> Any:
-        """Return what a write takes for `x`. Unless its target `holds_more`, integers must be exact.
+        """Return what a write takes for `x`. Unless its target `holds_more`, nothing is cut off.
 
         A write may also keep `x`, so that it has the same fingerprint in all attempts. Its plan
         then reads the real array in the declared dtype.

@@ -22,14 +22,21 @@ OF_XARRAY = {
     "quantile": lambda x: x.quantile(0.5),
     "coarsen": lambda x: x.coarsen(t=2).mean(),
     "cumsum": lambda x: x.cumsum(),
+    "ffill": lambda x: x.ffill("t"),
+    "shift": lambda x: x - x.shift(t=1),
+    "interpolate_na": lambda x: whole(x).interpolate_na("t", use_coordinate=False),
     "where": lambda x: x.where(x > 2),
-    "rank": lambda x: (x.chunk(t=-1) if x.chunks else x).rank("t"),
+    "rank": lambda x: whole(x).rank("t"),
 }
 REFUSED_FOR_INTEGERS = {
     "groupby": lambda x: x.groupby("t").mean(),
     "weighted": lambda x: x.weighted(x.t + 1).mean(),
     "idxmax": lambda x: x.idxmax(),
 }
+
+
+def whole(x):
+    return x.chunk(t=-1) if x.chunks else x
 
 
 def with_gap(dtype):
@@ -206,3 +213,27 @@ def test_a_write_does_not_cut_floats_that_were_declared_as_integers(name, tmp_pa
         WRITES[name](halves, tmp_path / "out")
     halves.store(target := np.zeros(4))
     assert target.tolist() == [0, 0.5, 1, 1.5]
+
+
+@pytest.mark.parametrize(
+    ("declared", "function"),
+    [
+        ("i2", lambda block: np.where(block == 2, np.nan, block * 1000.5)),
+        ("?", lambda block: block * 0.25),
+        ("f4", lambda block: block.astype("f8") + 1.7e9),
+    ],
+)
+def test_xarray_does_not_cut_a_wider_dtype_than_declared(declared, function):
+    values = np.array([1, 2, 0, 100], declared)
+    made = da.from_array(values, 2).map_blocks(function, dtype=declared)
+    lazy, loaded = (xr.DataArray(x, dims="t") for x in (made, function(values)))
+    for name in ("ffill", "shift", "interpolate_na", "fillna", "mean"):
+        found, expected = (OF_XARRAY[name](x).values for x in (lazy, loaded))
+        assert_allclose(found.astype(float), expected, 1e-14, err_msg=name)
+    assert_array_equal(lazy.astype("f4"), loaded.astype("f4"), strict=True)
+
+
+def test_a_write_does_not_drop_an_undeclared_imaginary_part(tmp_path):
+    x = da.ones(4, chunks=2).map_blocks(lambda block: block * 1j, dtype=float)
+    with pytest.raises(TypeError, match="does not fit the declared float64"):
+        WRITES["dataset"](x, tmp_path / "out")

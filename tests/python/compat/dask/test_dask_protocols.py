@@ -308,6 +308,13 @@ def cache(monkeypatch):
         yield made
 
 
+def test_changing_a_result_does_not_change_the_cache(cache):
+    call = dask.delayed(np.zeros)(3)
+    for _ in range(3):
+        assert not (result := call.compute()).any()
+        result += 1
+
+
 VOLUMES = np.arange(4 * 3 * 5.0).reshape(4, 3, 5)
 
 

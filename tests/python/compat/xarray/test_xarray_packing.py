@@ -78,3 +78,19 @@ def test_a_sum_of_the_durations_of_a_group_must_fit():
     x = lazy(np.full(4, 2**62).view("m8[ns]")).v.assign_coords(g=("x", [0, 0, 0, 1]))
     with pytest.raises(OverflowError):
         x.groupby("g").sum().compute()
+
+
+@pytest.mark.parametrize("how", [{"append_dim": "x"}, {"region": {"x": slice(0, 2)}}])
+@pytest.mark.parametrize("is_lazy", [False, True])
+@pytest.mark.filterwarnings("ignore:Times can't be serialized")
+def test_times_are_not_added_to_a_store_in_another_unit(how, is_lazy, tmp_path):
+    def dataset(*times):
+        return xr.Dataset({"v": ("x", np.array(times, "M8[ns]"))})
+
+    (old := dataset("2000-01-01", "2000-01-02")).to_zarr(tmp_path / "a.zarr")
+    new = dataset("2000-01-03T12", "2000-01-04")
+    with pytest.raises(ValueError, match="days since"):
+        (new.chunk(chunked_array_type="tessera") if is_lazy else new).to_zarr(
+            tmp_path / "a.zarr", **how
+        )
+    xr.testing.assert_equal(xr.load_dataset(tmp_path / "a.zarr", engine="zarr"), old)

@@ -168,3 +168,23 @@ def _save_files(usual: Function, /, datasets: Any, *args: Any, **keywords: Any) 
     if not given.get("compute", True) and _may_defer(*datasets):
         usual = with_module(usual, "dask", types.SimpleNamespace(delayed=_delayed))
     return NetcdfDatasetWrite(given).run(usual, given | more)
+
+
+def _unit_of(attributes: Any) -> str:
+    return str(attributes.get("units", "")).partition(" since ")[0].lower().rstrip("s")
+
+
+@wraps("xarray.backends.zarr:ZarrStore.set_variables")
+def _set_variables(usual: Function, /, store: Any, variables: Any, *args: Any, **more: Any) -> Any:
+    """xarray encodes times in a finer unit if they need it, and adds them to those in the old one."""
+    is_partial = store._append_dim is not None or store._write_region is not None
+    for name, variable in variables.items() if is_partial else ():
+        is_time = "calendar" in variable.attrs or "timedelta64" in str(variable.attrs.get("dtype"))
+        stored = store.members.get(name) if is_time else None
+        if stored is not None and _unit_of(stored.attrs) != _unit_of(variable.attrs):
+            raise ValueError(
+                f"to_zarr: the times of {name!r} need the units {variable.attrs.get('units')!r}, but "
+                f"the store has {stored.attrs.get('units')!r}; write the store again with a finer "
+                "unit in its encoding"
+            )
+    return usual(store, variables, *args, **more)
