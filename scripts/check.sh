@@ -9,7 +9,7 @@
 #   lint          clang-tidy
 #   tests         scripts/test.sh --all
 #   integrations  the tests that need Chromium, Helm, MinIO, Open MPI or Redis, and actionlint
-#   thorough      the slow tests, the Python tests with a direct import, packaging, the site, and
+#   thorough      the slow tests, those of libraries with a direct import, packaging, the site, and
 #                 the C tests with the kernels of this processor alone
 #   files         random programs on files against Dask, and writes that are interrupted at each step
 #   programs      10,000 random programs against NumPy and Dask; TESSERA_FIRST_SEED and

@@ -54,9 +54,10 @@ tess_add_parallel_test(dask_mode ${PROJECT_BINARY_DIR} -m ${ordinary})
 tess_add_python_test(direct --direct ${PROJECT_BINARY_DIR} -m "direct and ${ordinary}")
 set_tests_properties(python.direct PROPERTIES COST 200)
 
-# All other tests with the direct import, which includes the slow ones.
-tess_add_parallel_test(direct_thorough --direct ${PROJECT_BINARY_DIR}
-    -m "thorough or integration or not direct")
+# The slow tests with the direct import. Of the others, it repeats those for which the modes differ most.
+tess_add_parallel_test(direct_thorough --direct ${PROJECT_BINARY_DIR} -m "thorough or integration")
+tess_add_parallel_test(libraries_thorough --direct ${PROJECT_BINARY_DIR}
+    -m "not direct and ${ordinary}" compat/xarray compat/writers array/io/zarr array/ops/indexing)
 
 # The slow tests that need Dask mode, and some that run in both.
 file(GLOB_RECURSE served CONFIGURE_DEPENDS RELATIVE ${python_tests} ${python_tests}/served_*.py)
@@ -65,7 +66,8 @@ tess_add_python_test(dask_mode_thorough ${PROJECT_BINARY_DIR} -m thorough ${serv
     compat/dask/test_dask_meanings.py compat/dask/test_dask_protocols.py
     compat/xarray/test_xarray_chunk_types.py graph/test_identity.py graph/test_task_model.py)
 tess_add_python_test(both_modes_thorough ${PROJECT_BINARY_DIR} -m "thorough(both_modes=True)")
-tess_thorough(python.direct_thorough python.dask_mode_thorough python.both_modes_thorough)
+tess_thorough(python.direct_thorough python.libraries_thorough python.dask_mode_thorough
+    python.both_modes_thorough)
 
 # Random programs against NumPy and Dask, and the check that they reach every operation and patch.
 tess_add_python_test(programs --programs ${PROJECT_BINARY_DIR} short)

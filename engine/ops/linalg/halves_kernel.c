@@ -136,9 +136,7 @@ update_values(struct join *join, double coupling)
 {
     double largest = fabs(coupling);
     for (int i = 0; i < join->update.n; i++) {
-        // GCC 12 for AArch64 crashes on fmax() here.
-        const double size = fabs(tsi_dense_get(join->lists, VALUES, i));
-        largest = size > largest || isnan(largest) ? size : largest;
+        largest = fmax(largest, fabs(tsi_dense_get(join->lists, VALUES, i)));
     }
     const int exponent = ilogb(largest);
     for (int i = 0; i < join->update.n; i++) {

@@ -56,8 +56,9 @@ set_peak(struct peak *peak, double a)
     }
     double b = a;
     double product = 1;
-    for (; b < 16; b++) {
+    while (b < 16) {
         product *= b;
+        b += 1;
     }
     const double z = 1 / (b * b);
     const double series =

@@ -155,7 +155,7 @@ def test_a_killed_client_leaves_nothing_of_its_busy_cluster(tmp_path):
         thread.start(); thread.join()
         da.from_array(np.ones(10**6)).sum().compute()
         chores.command.delay("started")
-        future = made[0].compute(da.ones(1).map_blocks(chores.hold, "never", dtype=float))
+        future = made[0].compute(da.ones(1).map_blocks(chores.hold, "never", meta=np.ones(0)))
         while not (os.path.exists("started") and os.path.exists("never.begun")): time.sleep(0.01)
         print(os.listdir(os.environ["TMPDIR"]), flush=True)
         os.kill(os.getpid(), 9)

@@ -381,7 +381,7 @@ def test_doubles_are_rounded_to_a_declared_float32_unless_dask_keeps_them(place,
     expected = precise(VALUES).astype("f8" if mode.is_dask else "f4")
     assert y.dtype == np.float32
     same((y - 1e8)[::-1].compute(), (expected - 1e8)[::-1])
-    same((y - 1e8).sum().compute(), np.float32((expected - 1e8).sum()))
+    same((y - 1e8).sum().compute(), (expected - 1e8).sum())
 
 
 def test_a_write_and_an_operation_with_two_results_run_a_function_once(log):

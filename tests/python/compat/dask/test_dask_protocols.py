@@ -311,7 +311,8 @@ def cache(monkeypatch):
 def test_changing_a_result_does_not_change_the_cache(cache):
     call = dask.delayed(np.zeros)(3)
     for _ in range(3):
-        assert not (result := call.compute()).any()
+        result = call.compute()
+        assert not result.any()
         result += 1
 
 

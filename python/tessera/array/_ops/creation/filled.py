@@ -3,7 +3,6 @@
 
 from __future__ import annotations
 
-import math
 from typing import TYPE_CHECKING, Any
 
 import numpy as np
@@ -70,8 +69,6 @@ def _full(shape: Size, fill_value: Any, dtype: DTypeLike | None, chunks: Chunks)
     value = fill_value if isinstance(fill_value, (int, float)) else np.asarray(fill_value).item()
     if value is None:
         value = np.array(None, kind).item()
-    if kind.kind in "iu" and isinstance(value, float) and not math.isfinite(value):
-        raise ValueError(f"full: {value} cannot be represented in {kind}")
     chunking = normalize(chunks, sizes, kind.itemsize)
     if isinstance(value, complex):
         return full(sizes, asarray(np.array(value, kind)), chunks=chunks)
