@@ -227,13 +227,18 @@ class Guards:
 
     def hold(self) -> bool:
         """Whether all reads would give the same values again."""
+        identities = (identity for _, identity, _, _ in self._guards.values())
+        return all(one.target() is not None for one in identities) and not self.have_changed()
+
+    def have_changed(self) -> bool:
+        """Whether an object has another value than was read. Temporary ones are gone by now."""
         try:
-            return all(
-                (owner := identity.target()) is not None and fingerprint(reader(owner, name)) == key
+            return any(
+                (owner := identity.target()) is not None and fingerprint(reader(owner, name)) != key
                 for reader, identity, name, key in self._guards.values()
             )
         except Unique:
-            return False
+            return True
 
 
 def _is_importable(namespace: dict[str, Any]) -> bool:

@@ -146,7 +146,7 @@ def _closure_of(call: UserCall | LabelledCall) -> Sequence[str]:
 
 def _is_unchanged(kernel: Any, held: Hashable, guards: Guards) -> bool:
     with user_call(kernel) as call:
-        return guards.hold() and _fingerprint_of(call) == held
+        return not guards.have_changed() and _fingerprint_of(call) == held
 
 
 class _Site:

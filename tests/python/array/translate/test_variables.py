@@ -71,6 +71,18 @@ def test_a_compute_fails_if_a_task_changes_what_a_translation_has_read(monkeypat
     assert_array_equal(x.compute(), [6] * 4)
 
 
+def test_a_temporary_object_that_a_translation_has_read_is_no_change():
+    calls = []
+
+    def in_python(block):
+        calls.append(block)
+        return block
+
+    x = da.ones(4, chunks=2).map_blocks(in_python, meta=np.empty(0))
+    x = x.map_blocks(lambda block: block / np.iinfo(np.uint8).max, meta=np.empty(0))
+    assert_array_equal(x.compute(), [1 / 255] * 4)
+
+
 @pytest.fixture(scope="module")
 def client(tmp_path_factory):
     folder = tmp_path_factory.mktemp("constants")
