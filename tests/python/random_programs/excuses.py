@@ -99,6 +99,10 @@ REFERENCES = {
     "quantiles of large integers": _replacing(
         "iu", r"^a = .*(quantile|percentile)\(", r"a = a.astype('f8'); \g<0>"
     ),
+    # numbagg adds the squares of integers as integers, which overflow.
+    "variances of large integers": _replacing(
+        "iu", rf"^a = .*{GROUPS}.*(std|var)['(]", r"a = a.astype('f8'); \g<0>"
+    ),
     # The manual promises float64 for these, where SciPy has float32 and may overflow.
     "special functions of integers": _replacing(
         "biu", r"^a = xp\.special\.\w+\(a\)$", r"a = a.astype('f8'); \g<0>"

@@ -213,6 +213,8 @@ def _reduced(name: str, function: Function, args: Any, options: dict[str, Any]) 
     made = function(x.data.astype(bool) if is_text else x.data, **options)
     if plain in ("argmin", "argmax"):
         return internal.maximum(made, 0)
+    if name == "count_nonzero" and x._is_counted and x.size == 0:
+        return made
     if may_lack_numbers and made.dtype.kind in "fcmM":
         missing = np.array("NaT", made.dtype) if made.dtype.kind in "mM" else np.nan
         made = internal.where(internal.any(there & ~internal.isnan(x.data), **along), made, missing)

@@ -182,7 +182,8 @@ def _of_counts(name: str, x: Any, number: int) -> Any:
 
 
 def _searching(name: str, a: Any, b: Any, *args: Any) -> Any:
-    if (a.dtype.kind == "M") != (b.dtype.kind == "M"):  # NumPy compares these as objects
+    has_long_unsigned = np.dtype(np.uint64) in (a.dtype, b.dtype)
+    if has_long_unsigned or (a.dtype.kind == "M") != (b.dtype.kind == "M"):  # compared as objects
         raise DeclinedTypeError(f"{name}: {a.dtype} and {b.dtype} have no common dtype")
     return routine(name)(*map(_keys, _alike(a, b)), *args)
 
