@@ -134,7 +134,7 @@ tsi_shell_unfinished_member(const struct tsi_shell *shell, const char *name,
         char path[TSI_PATH_MAX];
         if (!is_member(group, folders.list.items[i]) &&
             tsi_disk_join(path, name, folders.list.items[i], NULL) == TESS_OK) {
-            warning = tsi_zarr_record_warning(&objects, path, arena);
+            warning = tsi_zarr_record_describe(&objects, path, arena);
         }
     }
     tsi_objects_close(&objects);

@@ -51,6 +51,7 @@ static const char help[] =
     "it\n"
     "  --decode-cf           apply masks, scale and offset\n"
     "  --missing-is-error    treat a missing Zarr chunk as an error, not as the fill value\n"
+    "  --salvage             also read the elements that an unfinished write covers\n"
     "  --anonymous           do not sign requests for STORE\n"
     "  --scheduler WHERE     compute on the cluster with this address or connection file\n"
     "  --nthreads NUMBER     threads to use without a cluster (default: one per CPU)\n"
@@ -72,6 +73,7 @@ static const struct option flags[] = {
     {"resume", no_argument, NULL, 'r'},
     {"decode-cf", no_argument, NULL, 'd'},
     {"missing-is-error", no_argument, NULL, 'e'},
+    {"salvage", no_argument, NULL, 'u'},
     {"anonymous", no_argument, NULL, 'A'},
     {"scheduler", required_argument, NULL, 'S'},
     {"nthreads", required_argument, NULL, 'n'},
@@ -150,6 +152,7 @@ set_option(struct program *program, int id, const char *value)
         shell->shows_attributes |= id == 'a';
         shell->reading.decode_cf |= id == 'd';
         shell->reading.missing_is_error |= id == 'e';
+        shell->reading.salvage |= id == 'u';
         shell->reading.server.anonymous |= id == 'A';
         return true;
     }
@@ -171,13 +174,19 @@ is_good(struct program *program, const char *name, tess_status status)
     return status == TESS_OK;
 }
 
+static bool
+reports_unfinished(const struct program *program)
+{
+    return program->command != tsi_shell_validate && !program->shell.reading.salvage;
+}
+
 static tess_status
 run_command(struct program *program, const char *name, const tess_entry *entry)
 {
     const bool needs_elements =
         program->command == tsi_shell_copy || program->command == tsi_shell_check;
     const char *unfinished = tess_entry_unfinished(entry);
-    if (unfinished != NULL && program->command != tsi_shell_validate) {
+    if (unfinished != NULL && reports_unfinished(program)) {
         is_good(program, name,
                 tsi_error_set(&program->shell.error, TESS_EFORMAT, "%s", unfinished));
     }
@@ -192,7 +201,7 @@ static void
 tell_unfinished_members(struct program *program, const char *name, const tess_entry *entry)
 {
     struct tsi_arena arena = {0};
-    const char *warning = entry->is_group && program->command != tsi_shell_validate
+    const char *warning = entry->is_group && reports_unfinished(program)
                               ? tsi_shell_unfinished_member(&program->shell, name, entry, &arena)
                               : NULL;
     if (warning != NULL) {
@@ -291,7 +300,6 @@ run(struct program *program, const char *source)
     if (is_good(program, "", tess_session_status(shell->session)) &&
         is_good(program, "",
                 (tess_dataset_open)(shell->session, source, &shell->reading, &shell->source))) {
-        shell->source->is_quiet = true;
         if (shell->target != NULL) {
             sigaction(SIGINT, &noting, NULL);
             sigaction(SIGTERM, &noting, NULL);

@@ -5,7 +5,6 @@
 #include "engine/storage/dataset.h"
 
 #include <errno.h>
-#include <fcntl.h>
 #include <stdlib.h>
 #include <string.h>
 
@@ -19,7 +18,6 @@
 #include "engine/storage/npy/npy_file.h"
 #include "engine/storage/recognize.h"
 #include "engine/storage/table/references.h"
-#include "engine/storage/zarr/zarr_record.h"
 
 #define FILE_SCHEME "file://"
 
@@ -119,6 +117,7 @@ tsi_dataset_open(struct tess_dataset *dataset, const char *location,
     dataset->opened = tsi_shared_fs_now();
     dataset->decodes_cf = options->decode_cf;
     dataset->missing_is_error = options->missing_is_error;
+    dataset->salvages = options->salvage;
     struct tsi_location *found = &dataset->location;
     // References that are not in a bucket may still name some.
     const bool is_bucket = location != NULL && tsi_url_in_bucket(location) != NULL;
@@ -135,8 +134,6 @@ tsi_dataset_open(struct tess_dataset *dataset, const char *location,
     if (status == TESS_OK && !(found->has_given_metadata && tsi_backend_of(found)->is_remote)) {
         status = tsi_recognize(dataset, location, error);
     }
-    dataset->is_unfinished = status == TESS_OK && dataset->path[0] == '/' &&
-                             tsi_file_record_exists(AT_FDCWD, dataset->path);
     if (status == TESS_OK && is_for_rows) {
         status = tsi_dataset_set_server(found, dataset->references != NULL ? "s3://" : location,
                                         TSI_DATASET_SERVER(options), error);
@@ -214,6 +211,25 @@ describe_in(const struct tess_dataset *dataset, const struct tsi_objects *object
     return status;
 }
 
+// A file changes when it is repaired, and must then be opened again. Its variables can therefore be
+// refused here, and not only by the tasks that read them.
+static tess_status
+check_file_record(const struct tess_dataset *dataset, const char *name, struct tsi_entry *entry,
+                  struct tsi_error *error)
+{
+    struct tsi_error doubt;
+    if (dataset->path[0] != '/' ||
+        tsi_file_record_check(dataset->path, entry->told.is_group ? NULL : name, &doubt) ==
+            TESS_OK) {
+        return TESS_OK;
+    }
+    if (!entry->told.is_group && !dataset->salvages) {
+        entry->refusal = doubt;
+    }
+    entry->unfinished = tsi_arena_strdup(&entry->arena, doubt.text);
+    return entry->unfinished != NULL ? TESS_OK : tsi_entry_no_memory(error);
+}
+
 enum purpose { TO_LOCATE, TO_READ, TO_INSPECT };
 
 static tess_status
@@ -245,11 +261,8 @@ describe(const struct tess_dataset *dataset, const char *name, enum purpose purp
         }
     }
     tsi_objects_close(&objects);
-    if (dataset->is_unfinished) {
-        (*entry)->unfinished = tsi_arena_printf(&(*entry)->arena,
-                                                TSI_ZARR_RECORD_WARNING
-                                                "the file .%s" TSI_FILE_RECORD_END " beside it",
-                                                dataset->path, strrchr(dataset->path, '/') + 1);
+    if (status == TESS_OK && purpose != TO_LOCATE) {
+        status = check_file_record(dataset, plain, *entry, error);
     }
     (*entry)->is_decoded = dataset->decodes_cf;
     (*entry)->layout.missing_is_error = dataset->missing_is_error;

@@ -22,8 +22,8 @@ struct tess_dataset {
     struct tsi_references *references; // of Zarr that kerchunk describes
     bool decodes_cf;
     bool missing_is_error;
-    bool is_unfinished; // it is a local file with a record (backend/file_record.h)
-    bool is_quiet;      // its user reports unfinished writes, so opening an array does not log them
+    bool salvages;
+    bool has_no_records; // its user has just looked for them, which saves requests to a server
 };
 
 // Finds out what is at `location`. The dataset is all zero before, and is closed after a failure

@@ -13,6 +13,11 @@
 #include "engine/storage/table/chunk_table.h"
 #include "tessera/store.h"
 
+// A format for printf, which takes what is in doubt, and must be followed by where its record is.
+#define TSI_ENTRY_DOUBT                                                                            \
+    "%s has an unfinished write, which was interrupted or is still running. Write it again, or "   \
+    "read what is there with the option `salvage`; see "
+
 // The bits of a stored integer that lie below and above its value.
 struct tsi_padding {
     int low_bits;
@@ -57,7 +62,7 @@ struct tsi_entry {
     int single_count;           // of scale_factor and add_offset, those that are float32
     // An array that is not understood still has an entry, so that its group can be looked at.
     struct tsi_error refusal;
-    const char *unfinished; // a warning of an unfinished write, or NULL
+    const char *unfinished; // describes an unfinished write, or NULL
     struct tsi_padding padding;
     uint64_t fill[2];       // that of the layout without padding
     bool has_netcdf_fill;   // its unwritten records get netCDF's default, which HDF5 does not know

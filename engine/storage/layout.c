@@ -99,6 +99,26 @@ pass_objects(struct tsi_recipe *recipe, int64_t *size, struct tsi_edges *edges)
     }
 }
 
+// The marks of a recipe that is read stay in its integers.
+static void
+pass_tail(struct tsi_recipe *recipe, struct tsi_layout *layout)
+{
+    uint64_t salvages = layout->salvages;
+    uint64_t *const tail[] = {
+        &layout->packing,      &layout->meaning,        &layout->location.state.fingerprint,
+        &layout->write_id,     &layout->location.fence, &salvages,
+        &layout->records.count};
+    tsi_recipe_tail(recipe, tail, sizeof tail / sizeof tail[0]);
+    layout->salvages = salvages != 0;
+    if (recipe->source != NULL && layout->records.count > 0) {
+        layout->records.marks = recipe->source->integers + recipe->at;
+    }
+    for (uint64_t i = 0; i < layout->records.count && !recipe->has_failed; i++) {
+        tsi_recipe_number(recipe, recipe->source == NULL ? layout->records.marks[i] : 0, 0,
+                          INT64_MAX);
+    }
+}
+
 void
 tsi_layout_pass(struct tsi_recipe *recipe, struct tsi_layout *layout)
 {
@@ -127,10 +147,7 @@ tsi_layout_pass(struct tsi_recipe *recipe, struct tsi_layout *layout)
     if (layout->keys == TSI_KEYS_HDF5) {
         tsi_ranges_pass(recipe, &layout->location);
     } else {
-        uint64_t *const tail[] = {&layout->packing, &layout->meaning,
-                                  &layout->location.state.fingerprint, &layout->write_id,
-                                  &layout->location.fence};
-        tsi_recipe_tail(recipe, tail, sizeof tail / sizeof tail[0]);
+        pass_tail(recipe, layout);
     }
     if (recipe->source != NULL && !recipe->has_failed) {
         recipe->has_failed = strchr(layout->witness, '/') != NULL ||

@@ -46,6 +46,11 @@ struct tsi_layout {
     uint64_t meaning;  // one of all that xarray decodes it by, or 0 if its dimensions have no names
     uint64_t write_id; // of a resumable write, whose tasks leave receipts; otherwise 0
     int batch_max;     // chunks that a task needs at most, or 0; tsi_layout_pass() leaves it out
+    bool salvages;     // elements that an unfinished write covers are read too
+    struct {
+        uint64_t count;
+        const int64_t *marks;
+    } records; // of the writes that were unfinished when the array was opened (zarr/zarr_doubt.h)
     struct tsi_codecs codecs;
     struct tsi_codecs index_codecs;
 

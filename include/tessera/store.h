@@ -21,7 +21,7 @@
 // The errors are:
 //
 // - TESS_EIO: something does not exist, or cannot be read or written.
-// - TESS_EFORMAT: the data is corrupt, or uses an unknown codec or field.
+// - TESS_EFORMAT: the data is corrupt or unfinished, or uses an unknown codec or field.
 // - TESS_EDTYPE: the element type is not supported.
 // - TESS_EACCESS: a server or a worker denies access.
 // - TESS_EINVAL: the name is not in the store, or the options are invalid.
@@ -84,6 +84,9 @@ typedef struct tess_open_options {
     // its member "attributes" stands for .zattrs. Tasks fail with TESS_EFORMAT if the store
     // contradicts it, or does not show whether a chunk is missing.
     const char *metadata;
+    // Also read the elements that an unfinished write covers. They may be old, new or fill values.
+    // Without this option, reading them fails with TESS_EFORMAT until they are written again.
+    bool salvage;
 } tess_open_options;
 
 // Opens the array `name` at `location`. The format is detected from the contents.
@@ -164,9 +167,8 @@ TESS_NODISCARD TESS_API tess_status tess_dataset_describe(tess_session *session,
 // Frees an entry. Accepts NULL.
 TESS_API void tess_entry_free(tess_entry *entry);
 
-// Returns a message if the Zarr array or group has a write that was interrupted or is still
-// running, and otherwise NULL. The entry owns the message. Opening such an array logs it as a
-// warning. Accepts NULL.
+// Returns a message if the array or group has a write that was interrupted or is still running, and
+// otherwise NULL. The entry owns the message. Accepts NULL. See the option `salvage`.
 TESS_API const char *tess_entry_unfinished(const tess_entry *entry);
 
 // Returns the number of sizes that a rectilinear Zarr grid lists for `axis`, and writes the first

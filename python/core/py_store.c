@@ -136,9 +136,11 @@ dataset_open(PyObject *, PyObject *args)
     tess_open_options options = {.struct_bytes = sizeof options};
     tess_dataset *dataset = NULL;
     int is_consolidated = 1;
-    if (!PyArg_ParseTuple(args, "O&yO&O&O&|pz:dataset_open", tsi_py_home, &home, &location,
+    int has_no_records = 0;
+    if (!PyArg_ParseTuple(args, "O&yO&O&O&|pzO&p:dataset_open", tsi_py_home, &home, &location,
                           convert_flag, &options.decode_cf, convert_flag, &options.missing_is_error,
-                          convert_server, &server, &is_consolidated, &options.metadata) ||
+                          convert_server, &server, &is_consolidated, &options.metadata,
+                          convert_flag, &options.salvage, &has_no_records) ||
         !tsi_py_enter(home)) {
         return NULL;
     }
@@ -151,7 +153,7 @@ dataset_open(PyObject *, PyObject *args)
     if (capsule == NULL) {
         tess_dataset_close(dataset);
     } else {
-        dataset->is_quiet = true; // Python issues a warning of its own
+        dataset->has_no_records = has_no_records;
         dataset->root.ignores_consolidated = !is_consolidated;
     }
     return capsule;
@@ -528,7 +530,7 @@ PyMethodDef tsi_py_store_methods[] = {
      "empty_directory(path, /)\n--\n\nRemoves as much as it can, and follows no links."},
     {"dataset_open", dataset_open, METH_VARARGS,
      "dataset_open(session, location, decode_cf, missing_is_error, server, consolidated=True, "
-     "metadata=None, /)\n"
+     "metadata=None, salvage=False, has_no_records=False, /)\n"
      "--\n\n"},
     {"dataset_describe", dataset_describe, METH_VARARGS,
      "dataset_describe(session, dataset, name, /)\n--\n\n"},

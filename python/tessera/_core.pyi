@@ -160,6 +160,8 @@ def dataset_open(
     server: tuple[Any, ...],
     consolidated: bool = True,
     metadata: str | None = None,
+    salvage: bool = False,
+    has_no_records: bool = False,
     /,
 ) -> object: ...
 def bucket_choice(url: bytes, server: tuple[Any, ...], /) -> tuple[int, int]: ...

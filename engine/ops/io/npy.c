@@ -9,6 +9,7 @@
 #include "engine/base/origin.h"
 #include "engine/graph/dtypes/cast.h"
 #include "engine/ops/builder.h"
+#include "engine/storage/backend/file_record.h"
 
 TSI_BUILD(load_npy, const char *path, tess_chunks chunks)
 {
@@ -23,7 +24,8 @@ TSI_BUILD(load_npy, const char *path, tess_chunks chunks)
         return tsi_builder_fail(builder, NULL, errno == ENOMEM ? TESS_ENOMEM : TESS_EIO, "%s: %s",
                                 path, strerror(errno));
     }
-    if (tsi_npy_read_header(resolved, &draft.file.header, &error) != TESS_OK) {
+    if (tsi_file_record_check(resolved, NULL, &error) != TESS_OK ||
+        tsi_npy_read_header(resolved, &draft.file.header, &error) != TESS_OK) {
         return tsi_builder_fail(builder, NULL, error.status, "%s", error.text);
     }
     draft.dtype = draft.file.header.dtype;

@@ -11,6 +11,7 @@
 #include "engine/base/text.h"
 #include "engine/ops/io/store.h"
 #include "engine/ops/io/table_stack.h"
+#include "engine/storage/backend/file_record.h"
 #include "engine/storage/npy/npy.h"
 #include "engine/storage/npy/npy_file.h"
 #include "engine/storage/tiff/tiff.h"
@@ -143,6 +144,7 @@ add_file(struct stack *stack, const char *path, struct tsi_error *error)
     char shape[TSI_SHAPE_TEXT_MAX];
     struct tsi_npy_header header = {0};
     tess_status status = resolve(path, resolved, error);
+    status = status == TESS_OK ? tsi_file_record_check(resolved, NULL, error) : status;
     status = status == TESS_OK ? tsi_npy_read_header(resolved, &header, error) : status;
     status = status == TESS_OK && stack->flat.file_count == 0 ? begin_stack(stack, &header, error)
                                                               : status;

@@ -12,6 +12,7 @@
 #include "engine/storage/netcdf/joined_read.h"
 #include "engine/storage/table/section.h"
 #include "engine/storage/zarr/zarr.h"
+#include "engine/storage/zarr/zarr_doubt.h"
 
 #define DISK_WAIT_NS 20000
 #define SERVER_WAIT_NS 20000000
@@ -249,6 +250,17 @@ read_remote(const struct tsi_layout *layout, const struct tsi_objects *objects,
 }
 
 static tess_status
+read_sound(const struct tsi_layout *layout, const struct tsi_objects *objects,
+           const struct tsi_part *part, unsigned char *workspace, struct tsi_error *error)
+{
+    const tess_status status = tsi_zarr_doubt_check(objects, layout, part, error);
+    return status == TESS_OK
+               ? (tsi_backend_of(&layout->location)->is_remote ? read_remote : read_checked)(
+                     layout, objects, part, workspace, error)
+               : status;
+}
+
+static tess_status
 write_checked(const struct tsi_layout *layout, const struct tsi_objects *objects,
               const struct tsi_part *part, unsigned char *workspace, uint64_t *stored_bytes,
               struct tsi_error *error)
@@ -325,8 +337,7 @@ move_chunks(tess_task *task, const tess_box *box, uint64_t *stored_bytes)
     if (status == TESS_OK) {
         status = stored_bytes != NULL
                      ? write_checked(&layout, &objects, &part, workspace, stored_bytes, error)
-                     : (tsi_backend_of(&layout.location)->is_remote ? read_remote : read_checked)(
-                           &layout, &objects, &part, workspace, error);
+                     : read_sound(&layout, &objects, &part, workspace, error);
         in_array(&layout, status, error);
     }
     status = status == TESS_OK ? tsi_objects_check(&objects, error) : status;

@@ -12,6 +12,7 @@
 #include "engine/storage/dataset.h"
 #include "engine/storage/netcdf/cf.h"
 #include "engine/storage/table/references.h"
+#include "engine/storage/zarr/zarr_doubt.h"
 
 // Of a group that was taken for an array, so many members are named.
 #define MEMBERS_SHOWN 12
@@ -86,6 +87,20 @@ refuse_group(struct tsi_entry *entry)
     tsi_text_fini(&names);
 }
 
+static tess_status
+note_records(const tess_session *session, const tess_dataset *dataset, struct tsi_entry *entry,
+             struct tsi_error *error)
+{
+    entry->layout.salvages = dataset->salvages;
+    if (dataset->salvages || dataset->has_no_records) {
+        return TESS_OK;
+    }
+    tsi_store_watch(session);
+    const tess_status status = tsi_zarr_doubt_note(entry, error);
+    tsi_store_watch(NULL);
+    return status;
+}
+
 static tess_array *
 read_stored(tess_session *session, const tess_dataset *dataset, struct tsi_entry *entry,
             tess_chunks chunks)
@@ -97,6 +112,9 @@ read_stored(tess_session *session, const tess_dataset *dataset, struct tsi_entry
     }
     if (entry->has_table) {
         return tsi_store_read_table(session, &entry->layout, &entry->table, chunks);
+    }
+    if (!entry->is_flat && note_records(session, dataset, entry, &error) != TESS_OK) {
+        return tsi_store_fail(session, error.status, &error);
     }
     struct tsi_flat flat = {.dtype = entry->told.dtype,
                             .shape = entry->told.shape,
@@ -124,9 +142,6 @@ tsi_store_read_entry(tess_session *session, const tess_dataset *dataset, const c
         tsi_error_prefix(&entry->refusal, "%s%s%s", dataset->path, name[0] != '\0' ? ", " : "",
                          name);
         return tsi_store_fail(session, entry->refusal.status, &entry->refusal);
-    }
-    if (entry->unfinished != NULL && !dataset->is_quiet) {
-        tsi_log(TSI_LOG_WARNING, "unfinished write", "%s", entry->unfinished);
     }
     tess_array *stored = read_stored(session, dataset, entry, chunks);
     return tsi_store_decode_cf(session, unpad(session, stored, entry->padding), &cf);

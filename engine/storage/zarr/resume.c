@@ -290,6 +290,7 @@ tsi_resume_mark(struct tess_storing *storing, const tess_shape *shape, struct ts
     if (storing->mode != TESS_STORE_REGION) {
         return TESS_OK;
     }
+    record->has_owner = true;
     const tess_status status = draw(&record->id, error);
     return status == TESS_OK
                ? tsi_zarr_record_put(&array, own_key(storing, ".json", storing->resume.key), record,
@@ -511,15 +512,29 @@ tsi_resume_end(struct tess_storing *storing, struct tsi_error *error)
     return status;
 }
 
+// Without a compute, no task can have changed the region. Otherwise the record stays without its
+// owner, unless another write has covered it.
+static void
+leave_region(const struct tsi_objects *array, const struct tsi_resume *resume)
+{
+    struct tsi_zarr_record stored = {0};
+    struct tsi_error error;
+    if (resume->computes == tsi_computes_count()) {
+        (void)tsi_zarr_record_remove(array, &resume->record, NULL);
+    } else if (tsi_zarr_record_get(array, resume->key, &stored, &error) == TESS_OK &&
+               stored.id != 0) {
+        stored.has_owner = false;
+        (void)tsi_zarr_record_put(array, resume->key, &stored, true, &error);
+    }
+}
+
 void
 tsi_resume_release(struct tess_storing *storing)
 {
     const struct tsi_objects array = tsi_storing_array(storing);
     struct tsi_resume *resume = &storing->resume;
-    // Without a compute, no task can have changed the region.
-    if (resume->record.id != 0 && !resume->record.is_resumable && !resume->has_ended &&
-        resume->computes == tsi_computes_count()) {
-        (void)tsi_zarr_record_remove(&array, &resume->record, NULL);
+    if (resume->record.id != 0 && !resume->record.is_resumable && !resume->has_ended) {
+        leave_region(&array, resume);
     }
     if (resume->key[0] != '\0' && resume->record.is_resumable && !resume->has_ended) {
         tsi_resume_forget_appends();

@@ -367,7 +367,7 @@ tsi_zarr_describe(const struct tsi_objects *objects, const struct tsi_zarr_node 
     tess_status status = node.format == 0 ? tsi_zarr_fetch(objects, name, &node, error) : TESS_OK;
     node.ignores_consolidated = root->ignores_consolidated;
     if (status == TESS_OK && is_asked) {
-        entry->unfinished = tsi_zarr_record_warning(objects, name, &entry->arena);
+        entry->unfinished = tsi_zarr_record_describe(objects, name, &entry->arena);
     }
     if (status == TESS_OK && node.format == 0 && entry->unfinished != NULL) {
         return tsi_error_set(error, TESS_EINVAL, "there is no array '/%s' yet: %s", name,

@@ -47,6 +47,8 @@ has_same_encoding(const struct tsi_layout *then, struct tsi_layout *now)
     now->location = then->location;
     now->name = then->name;
     now->missing_is_error = then->missing_is_error;
+    now->salvages = then->salvages;
+    now->records = then->records;
     now->keeps_fill = then->keeps_fill;
     now->may_merge = then->may_merge;
     now->write_id = then->write_id;

@@ -114,7 +114,10 @@ print(struct tsi_arena *arena, const struct tsi_zarr_record *record)
                   list_of(record->start, record->shape.ndim), "shape",
                   list_of(record->shape.size, record->shape.ndim), "stored_bytes",
                   record->stored_bytes >= 0 ? json_integer(record->stored_bytes) : json_null());
-    const char *text = document != NULL ? tsi_json_print(arena, document) : NULL;
+    const bool is_made =
+        document != NULL &&
+        (!record->has_owner || json_object_set_new(document, "owner", json_string("engine")) == 0);
+    const char *text = is_made ? tsi_json_print(arena, document) : NULL;
     json_decref(document);
     return text;
 }
@@ -290,8 +293,8 @@ is_unfinished_variable(char *path, struct tsi_arena *arena)
 }
 
 const char *
-tsi_zarr_record_warning(const struct tsi_objects *objects, const char *name,
-                        struct tsi_arena *arena)
+tsi_zarr_record_describe(const struct tsi_objects *objects, const char *name,
+                         struct tsi_arena *arena)
 {
     const struct tsi_backend *backend = tsi_backend_of(objects->location);
     struct tsi_location location = *objects->location;
@@ -311,6 +314,5 @@ tsi_zarr_record_warning(const struct tsi_objects *objects, const char *name,
         !(has_some || (backend->has_files && is_unfinished_variable(path, arena)))) {
         return NULL;
     }
-    return tsi_arena_printf(arena, TSI_ZARR_RECORD_WARNING "its folder " TSI_ZARR_RECORD_UNFINISHED,
-                            path);
+    return tsi_arena_printf(arena, TSI_ENTRY_DOUBT "its folder " TSI_ZARR_RECORD_UNFINISHED, path);
 }

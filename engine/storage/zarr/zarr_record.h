@@ -20,14 +20,11 @@
 #define TSI_ZARR_RECORD_FINISHED TSI_ZARR_RECORD_PREFIX "finished"
 #define TSI_ZARR_RECORD_READS TSI_ZARR_RECORD_PREFIX "reads"
 #define TSI_ZARR_RECORD_KEY_MAX 64
-// The beginning of a format for printf, which takes the location.
-#define TSI_ZARR_RECORD_WARNING                                                                    \
-    "%s has an unfinished write, which was interrupted or is still running, so it may lack data; " \
-    "see "
 
 struct tsi_zarr_record {
     uint64_t id; // the fingerprint of a resumable write, or else a random number; never 0
     bool is_resumable;
+    bool has_owner; // it is not resumable, and has not failed, although it may have been killed
     tess_store_mode mode; // TESS_STORE_REPLACE only if there was an array to replace
     int64_t start[TESS_NDIM_MAX];
     tess_shape shape;
@@ -74,7 +71,7 @@ bool tsi_zarr_record_covers(const struct tsi_zarr_record *outer,
 // Returns a sentence for the user if the array or group `name` has an unfinished write, and
 // otherwise NULL. A store that cannot be listed has none. On a disk, the write of a dataset
 // counts for its variables too.
-const char *tsi_zarr_record_warning(const struct tsi_objects *objects, const char *name,
-                                    struct tsi_arena *arena);
+const char *tsi_zarr_record_describe(const struct tsi_objects *objects, const char *name,
+                                     struct tsi_arena *arena);
 
 #endif

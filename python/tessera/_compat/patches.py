@@ -25,6 +25,7 @@ MODULES = {
         "xarray.declarations",
         "xarray.writers.patches",
         "xarray.patches_objects",
+        "xarray.patches_doubts",
     ),
     "rioxarray": ("xarray.patches_rasters",),
     "flox": ("flox.patches",),

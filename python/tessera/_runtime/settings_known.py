@@ -26,6 +26,7 @@ HONOURED = {
     "array.chunk-size",
     "array.chunk-size-tolerance",
     "array.resume",
+    "array.salvage",
     "distributed.comm.require-encryption",
     "distributed.comm.timeouts.connect",
     "distributed.dashboard.link",

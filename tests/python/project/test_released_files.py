@@ -162,13 +162,14 @@ def test_a_waiting_call_runs(cluster, name, expected):
 
 
 def unfinished():
-    return pytest.warns(UserWarning, match="has an unfinished write")
+    return pytest.raises(ValueError, match="has an unfinished write")
 
 
 @pytest.mark.parametrize("name", ["target.zarr", "resumable.zarr"])
-def test_the_record_of_a_region_warns_until_it_is_written(newest, name):
+def test_the_record_of_a_region_refuses_until_it_is_written(newest, name):
+    x = da.from_zarr(name)
     with unfinished():
-        x = da.from_zarr(name)
+        x.compute()
     da.ones(x.shape).to_zarr(name, region=tuple(map(slice, x.shape)))
     with warnings.catch_warnings(action="error"):
         assert (da.from_zarr(name).compute() == 1).all()
@@ -181,9 +182,9 @@ def test_the_record_of_a_resumable_write_refuses_another(newest):
         assert da.from_zarr("finished.zarr").compute().tolist() == [0, 1, 2, 3, 4, 5]
 
 
-def test_the_records_of_a_dataset_and_of_a_file_warn(newest):
+def test_the_records_of_a_dataset_and_of_a_file_refuse(newest):
     with unfinished():
-        da.from_zarr("dataset.zarr", "v")
+        da.from_zarr("dataset.zarr", "v").compute()
     with unfinished():
         da.from_hdf5("deferred.nc", "v")
 

@@ -60,7 +60,8 @@ def from_zarr(
     **options: Any,
 ) -> Any:
     """Like tessera.array.from_zarr, but zarr-python opens the array if it can."""
-    from tessera.array._base import record_warnings
+    from tessera.array._base.doubts import explain_missing
+    from tessera.array._base.records import objects_in
     from tessera.array._ops.io import zarr_python
     from tessera.array._ops.io.entry import or_else
     from tessera.array._ops.io.zarr import is_opened_by_library
@@ -68,7 +69,7 @@ def from_zarr(
     def natively() -> Any:
         return da.from_zarr(url, component, storage_options, chunks, name, inline_array, **options)
 
-    is_own = options.keys() & {"decode_cf", "missing_is_error"} or hasattr(url, "shape")
+    is_own = options.keys() & {"decode_cf", "missing_is_error", "salvage"} or hasattr(url, "shape")
     is_read = options.get("mode", "r") in ("r", "r+", "a")
     if is_own or not is_read or not is_opened_by_library(url, storage_options):
         return natively()
@@ -77,7 +78,7 @@ def from_zarr(
         opened = zarr_python.open_array(store, component, **options | {"mode": "r"})
     except (ValueError, TypeError) as error:
         if isinstance(error, OSError):
-            record_warnings.report_array(store, component or "")  # which may be why it is missing
+            explain_missing(objects_in(store, (component or "").strip("/")))
         if isinstance(error, OSError) or not isinstance(url, (str, os.PathLike)):
             raise
         return or_else(error, natively)  # Tessera writes bfloat16, which zarr-python may not know

@@ -9,7 +9,7 @@ import io
 import os
 import threading
 from collections.abc import Iterator, Mapping
-from typing import Any
+from typing import Any, NoReturn
 
 import numpy as np
 import xarray
@@ -19,9 +19,11 @@ from xarray.core import indexing
 
 from tessera._compat.xarray import peers
 from tessera._compat.xarray.backend import QUIET_BYTES, _Stored
+from tessera._compat.xarray.refused import refused
 from tessera._compat.xarray.writers.sources import watch
 from tessera._util import shared_files
 from tessera._util.warnings import warn
+from tessera.array._base.doubts import salvaging
 from tessera.array._ops.io.entry import Entry, NativeDataset, is_lacking
 from tessera.array._ops.io.fallback import attributes_of
 from tessera.array._ops.io.files import File, is_url, split_at_file, text_of
@@ -151,7 +153,9 @@ class _Group(AbstractDataStore):  # type: ignore[misc]
 
     def _described(self, entry: Entry) -> Any:
         """Return the variable that an entry describes."""
-        if entry._source is None:
+        if entry.refusal:
+            data = refused(entry.shape, entry.time_type or entry.dtype or object, entry.refusal)
+        elif entry._source is None:
             data = self._stored(entry, entry.time_type or entry.dtype)
         else:
             data = indexing.LazilyIndexedArray(_Foreign(entry._source, entry.shape))
@@ -163,21 +167,18 @@ class _Group(AbstractDataStore):  # type: ignore[misc]
             attrs["_FillValue"] = np.bytes_(attrs["_FillValue"].encode())
         return xarray.Variable(names, data, attrs, encoding)
 
-    def _leave_out(self, name: str, reason: Any) -> None:
-        """Warn of a variable that cannot be read. Without a coordinate, data would be misaligned."""
-        entries = self.members.values()
-        labels = [str(one.attrs.get("coordinates", "")).split() for one in (self.entry, *entries)]
-        if any(name in some for some in [*labels, *(one.dimensions for one in entries)]):
-            raise ValueError(
-                f"open_dataset: the coordinate {name!r} cannot be read: {reason}. Use "
-                f"drop_variables={name!r} to align by position"
-            )
-        warn(f"the variable {name!r} is left out: {reason} (in {self.opening.source or 'a store'})")
+    def _refuse(self, name: str, reason: Any) -> NoReturn:
+        raise ValueError(
+            f"open_dataset: the variable {name!r} of {self.opening.source or 'the store'} cannot be "
+            f"read: {reason}. Use drop_variables={name!r} to open the others"
+        )
 
     def _own_variable(self, name: str) -> Any:
-        """Return a variable without the peer, or None if it is left out."""
+        """Return a variable without the peer."""
         entry = self._member(name)
         reason = entry.refusal
+        if reason is not None and reason == entry.unfinished:
+            return self._described(entry)
         if entry._can_fall_back:
             try:
                 shape, entry = entry.shape, entry._by_other_reader()
@@ -189,8 +190,7 @@ class _Group(AbstractDataStore):  # type: ignore[misc]
                 reason = f"{reason} ({error})"
         is_object = entry.format == "hdf5" and entry.dtype is not None and entry.dtype.hasobject
         if entry.refusal or (is_object and not _is_text(entry.dtype)):
-            self._leave_out(name, reason or "xarray cannot decode its elements")
-            return None
+            self._refuse(name, reason or "xarray cannot decode its elements")
         return self._described(entry)
 
     def _variable(self, name: str) -> Any:
@@ -198,6 +198,9 @@ class _Group(AbstractDataStore):  # type: ignore[misc]
         variable, entry = peers.variable_of(self.peer, name), self.members.get(name)
         if name in self.opening.dropped:
             return variable  # xarray's decoding of other variables may look at it
+        if variable is not None and entry and entry.refusal and entry.refusal == entry.unfinished:
+            data = refused(variable.shape, variable.dtype, entry.refusal)
+            return xarray.Variable(variable.dims, data, variable.attrs, variable.encoding)
         if variable is None or (entry and entry.refusal and not is_lacking(entry.refusal)):
             return self._own_variable(name)
         if self.is_native and entry is not None and not entry.refusal and not entry.is_group:
@@ -277,6 +280,7 @@ def open_groups(
     group: str | None = None,
     storage_options: Mapping[str, Any] | None = None,
     mode: str = "r",
+    salvage: bool | None = None,
     **options: Any,
 ) -> dict[str, Any]:
     """Return the dataset of a group, and in a tree those below it, by their paths."""
@@ -293,12 +297,14 @@ def open_groups(
             warn(f"open_dataset: {source} is loaded whole, because it is compressed by gzip")
         return {"/": StoreBackendEntrypoint().open_dataset(packed, **decoding)}
     consolidated = options.get("consolidated") is not False
-    entry = open_store(location, group, storage_options=storage_options, consolidated=consolidated)
+    entry = open_store(
+        location, group, storage_options=storage_options, consolidated=consolidated, salvage=salvage
+    )
     if not entry.is_group:
         raise ValueError(f"open_dataset: {entry} is an array, not a group")
     given = {name: value for name, value in options.items() if value is not None}
     opening = _Opening(entry, source, decoding, given)
-    with _opening:
+    with _opening, salvaging(salvage):
         try:
             found = opening.datasets(_Group(opening, entry), "." if group else "/", is_tree)
         except BaseException:

@@ -215,6 +215,14 @@ class InStore(Objects):
         self._wait(*(self._store.delete_dir(self._key(x)) for x in names if x not in own))
 
 
+def record_names(objects: Objects, folder: str = UNFINISHED) -> list[str]:
+    """Return the names of the records in a folder, or none if it cannot be listed."""
+    try:
+        return [name for name in objects.names(folder) if name.endswith(".json")]
+    except Exception:  # each kind of store refuses a listing in its own way
+        return []
+
+
 def objects_in(store: Any, path: str) -> Objects | None:
     """Return the folder of a group or an array of zarr-python, if its store can hold records."""
     kind = type(store)

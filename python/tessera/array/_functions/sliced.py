@@ -21,8 +21,8 @@ from tessera._util import hooks
 from tessera._util.locations import file_locations, is_zarr_array
 from tessera.array._base.chunk_types import ChunkType, declares_foreign, is_foreign, is_scipy
 from tessera.array._base.chunks import normalize_chunks
+from tessera.array._base.doubts import require_finished_slice
 from tessera.array._base.encoded import can_be_stored
-from tessera.array._base.record_warnings import report_source
 from tessera.array._base.stored_chunks import refresh_chunks, require_directory
 from tessera.array._base.stored_grids import units_of
 from tessera.array._functions.apply import Task
@@ -75,6 +75,7 @@ def _read(source: Any, getitem: Any, lock: Any, spans: Any, task: Task) -> list[
         slice(one.start, one[-1] + 1 if one else one.start, None if one.step == 1 else one.step)
         for one in taken
     )
+    require_finished_slice(source, key)
     stored = unwrapped(source)
     if is_zarr := is_zarr_array(stored):
         refresh_chunks(stored, key if stored.shape == source.shape else ())
@@ -179,7 +180,6 @@ def read_lazily(
     source: Any, chunks: Chunks, lock: Any = False, getitem: Any = None, meta: Any = None
 ) -> Any:
     """Return an array whose tasks slice `source`."""
-    report_source(source)
     sizes = chunks_for(source, chunks)
     reader = source, getitem, lock_of(lock)
     spans = tuple(range(sum(axis)) for axis in sizes)

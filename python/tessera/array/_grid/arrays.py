@@ -29,6 +29,7 @@ from tessera._graph.tasks import ChunkIndex, chunk_task, task
 from tessera.array._base import mask_flags
 from tessera.array._base.chunk_types import as_chunk, indexed, is_foreign, is_frame, joined, meta_of
 from tessera.array._base.chunks import is_unknown, normalize_chunks
+from tessera.array._base.doubts import require_finished_slice
 from tessera.array._base.dtypes import dtype_name, has_native_order
 from tessera.array._base.encoded import has_fixed_size
 from tessera.array._functions.apply import Result
@@ -163,6 +164,7 @@ def _itself(value: Any) -> Any:
 
 
 def _read(getitem: Any, lock: Any, meta: Any, source: Any, key: tuple[slice, ...]) -> Any:
+    require_finished_slice(source, key)
     with lock:
         value = getitem(source, key)
         if is_foreign(meta) or is_foreign(value):

@@ -30,6 +30,7 @@ from tessera.array._base.chunk_types import (
 )
 from tessera.array._base.chunks import has_automatic, normalize, normalize_chunks
 from tessera.array._base.copies import copied_source, is_constant, large_mapping_of
+from tessera.array._base.doubts import opened
 from tessera.array._base.dtypes import dtype_name, has_native_order, is_encoded, kind_of
 from tessera.array._base.encoded import (
     TIME_SCALARS,
@@ -304,7 +305,7 @@ def asarray(
             "array inside it, or call the function of NumPy"
         )
     if is_sliced_lazily(a):
-        return asarray(read_lazily(a, chunks, meta=np.ndarray), dtype)
+        return asarray(read_lazily(opened(a), chunks, meta=np.ndarray), dtype)
     if copy is not False and _changes_unit(a, dtype):  # NumPy lets some of these overflow
         return cast(asarray(a, chunks=chunks, copy=copy), dtype)
     data = _snapshot(a, dtype) if copy else np.asarray(a, dtype)

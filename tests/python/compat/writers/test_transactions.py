@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: Apache-2.0
-"""After a failure, a target has its old data or warns. A refused write leaves nothing behind."""
+"""After a failure, a target has its old data or is refused. A refused write leaves nothing behind."""
 
 import contextlib
 import os
@@ -31,7 +31,7 @@ OLD = xr.Dataset({"v": ("t", -VALUES, {}, {"chunks": (1,)})}, {"x": [1, 2]}, {"t
 
 
 def unfinished():
-    return pytest.warns(UserWarning, match="has an unfinished write")
+    return pytest.raises(ValueError, match="has an unfinished write")
 
 
 @contextlib.contextmanager
@@ -158,7 +158,7 @@ def test_a_failure_before_the_first_chunk_is_recorded(write):
     with pytest.raises(ZeroDivisionError):
         write(failing_early())
     with unfinished():
-        da.from_zarr("a.zarr", "v")
+        da.from_zarr("a.zarr", "v").compute()
 
 
 @pytest.mark.parametrize("zarr_format", [2, 3])
@@ -189,9 +189,9 @@ def test_only_a_write_of_the_same_elements_ends_the_record_of_a_region(place, re
         write(failing_while("broken")[::-1].rechunk(1).cumsum(), 4, 8)
     for start, stop in (0, 4), (5, 12), (3, 9):
         with unfinished():
-            xr.open_zarr(url, storage_options=given)
+            xr.open_zarr(url, storage_options=given).load()
         with unfinished():
-            da.from_zarr(url, "v", storage_options=given)
+            da.from_zarr(url, "v", storage_options=given).compute()
         write(VALUES, start, stop)
     with quiet():
         np.testing.assert_array_equal(xr.open_zarr(url, storage_options=given).v, VALUES)
@@ -205,7 +205,7 @@ def test_an_overwrite_in_a_bucket_warns_until_it_is_repeated(options, tmp_path):
     with pytest.raises(ZeroDivisionError):
         series(failing_while("broken")).to_zarr(url, mode="w", **given)
     with unfinished():
-        xr.open_zarr(url, **given)
+        xr.open_zarr(url, **given).load()
     series(da.from_array(VALUES, 4)).to_zarr(url, mode="w", **given)
     with quiet():
         assert xr.open_zarr(url, **given).load().identical(series(VALUES))
@@ -227,9 +227,9 @@ def test_an_overwrite_of_another_kind_of_store_warns_until_it_is_repeated(make):
     with pytest.raises(ZeroDivisionError):
         series(failing_while("broken")).to_zarr(make(), mode="w")
     with unfinished():
-        xr.open_zarr(make())
+        xr.open_zarr(make()).load()
     with unfinished():
-        da.asarray(zarr.open_array(make(), path="v", mode="r"))
+        da.asarray(zarr.open_array(make(), path="v", mode="r")).compute()
     series(da.from_array(VALUES, 4)).to_zarr(make(), mode="w")
     with quiet():
         assert xr.open_zarr(make()).load().identical(series(VALUES))
@@ -286,9 +286,9 @@ def test_a_task_that_follows_a_deferred_write_finds_it_finished():
 def test_a_deferred_netcdf_file_warns_until_it_is_filled(engine):
     later = series(da.from_array(VALUES, 4)).to_netcdf("a.nc", engine=engine, compute=False)
     with unfinished():
-        xr.open_dataset("a.nc", engine=engine).close()
+        xr.load_dataset("a.nc", engine=engine)
     with unfinished():
-        da.open_store("a.nc")
+        da.from_hdf5("a.nc", "v")
     later.compute()
     assert os.listdir() == ["a.nc"] and xr.load_dataset("a.nc").identical(series(VALUES))
 

@@ -284,17 +284,18 @@ def test_a_zip_file_and_a_gzip_file(tmp_path):
 def test_a_variable_that_is_cut_off_is_not_read_as_zeros(tmp_path):
     xr.Dataset({"t": ("x", np.ones(99))}).to_netcdf(path := tmp_path / "a", format="NETCDF3_64BIT")
     path.write_bytes(path.read_bytes()[:-80])
-    with pytest.warns(UserWarning, match="truncated"):
-        assert "t" not in xr.open_dataset(path, engine="tessera")
+    with pytest.raises(ValueError, match="truncated"):
+        xr.open_dataset(path, engine="tessera")
 
 
-def test_a_codec_that_nobody_knows_leaves_out_only_its_variable(tmp_path):
+def test_a_codec_that_nobody_knows_is_refused_unless_its_variable_is_dropped(tmp_path):
     sample().to_zarr(tmp_path, zarr_format=2, consolidated=False)
     document = tmp_path / "t/.zarray"
     codec = zarr.open_array(tmp_path / "t").compressors[0].codec_id
     document.write_text(document.read_text().replace(codec, "novel"))
-    with pytest.warns(UserWarning, match=r"'t' is left out.*novel"):
-        ds = xr.open_dataset(tmp_path, engine="tessera")
+    with pytest.raises(ValueError, match=r"'t' .*novel.*drop_variables"):
+        xr.open_dataset(tmp_path, engine="tessera")
+    ds = xr.open_dataset(tmp_path, engine="tessera", drop_variables="t")
     assert_identical(ds, sample().drop_vars("t"))
 
 

@@ -39,7 +39,6 @@ from tessera._util.locations import file_locations
 from tessera._util.thresholds import threshold
 from tessera._util.urls import split_url
 from tessera._util.warnings import warn
-from tessera.array._base.record_warnings import is_writing
 from tessera.array._ops.convert import from_array
 from tessera.array._ops.io.drafting import drafts
 from tessera.array._ops.io.drafting.drafts import UNKNOWN_SIZE, Draft, Size
@@ -277,7 +276,7 @@ class NetcdfDatasetWrite(DatasetWrite):
             self._write_waiting()
             return made
 
-        with scoped.variable(is_writing, True), contextlib.ExitStack() as stack:
+        with contextlib.ExitStack() as stack:
             size = sum(x.nbytes for one in datasets for x in variables_of(one))
             uses_drafts = self._uses_drafts(datasets)
             only_adds = self._mode == "a" and not self.is_deferred and len(datasets) == 1

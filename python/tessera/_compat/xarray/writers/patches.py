@@ -19,7 +19,6 @@ from tessera._compat.xarray.internals.managers import (
     closing_once,
     note_manager,
     note_open_files,
-    opened_by,
     shared_id,
 )
 from tessera._compat.xarray.writers.dataset_write import current
@@ -30,9 +29,7 @@ from tessera._graph.collections import lazy_variables
 from tessera._graph.delayed import Delayed
 from tessera._graph.snapshots import Captured
 from tessera._util import versions
-from tessera.array._base.record_warnings import report_group
-from tessera.array._base.records import objects_in
-from tessera.array._ops.io.unfinished import UnfinishedFile
+from tessera.array._base.doubts import explain_missing
 
 module_available = internal("xarray.namedarray.utils:module_available")
 
@@ -96,15 +93,8 @@ def _open_group(usual: Function, /, *args: Any, **keywords: Any) -> Any:
         return usual(*args, **keywords)
     except FileNotFoundError, KeyError, ValueError:  # a killed write may have left no group
         if (folder := Folder.of(options)) is not None:
-            report_group(folder.objects)
+            explain_missing(folder.objects)
         raise
-
-
-@wraps("xarray.backends:ZarrStore.__init__")
-def _warn_of_group(usual: Function, /, store: Any, *args: Any, **keywords: Any) -> None:
-    usual(store, *args, **keywords)
-    if (objects := objects_in(store.zarr_group.store, store.zarr_group.path)) is not None:
-        report_group(objects)
 
 
 @wraps("xarray.backends:ZarrStore.store")
@@ -138,9 +128,6 @@ def _note_file(usual: Function, /, manager: Any, *args: Any, **keywords: Any) ->
         keywords["manager_id"] = shared_id(args[1])
     usual(manager, *args, **keywords)
     note_manager(manager, is_copy)
-    is_reader = not is_copy and keywords.get("mode") in ("r", "r+", "a")
-    if is_reader and (opened := opened_by(manager)) is not None:
-        UnfinishedFile(opened.path).report()
 
 
 @wraps("xarray.backends:CachingFileManager.close")

@@ -24,7 +24,6 @@ from tessera._runtime import settings
 from tessera._util import scoped
 from tessera._util.locations import store_locations
 from tessera._util.thresholds import threshold
-from tessera.array._base import record_warnings
 from tessera.array._base.records import objects_in
 from tessera.array._ops.io import unfinished
 from tessera.array._ops.io.store import store as store_arrays
@@ -129,7 +128,7 @@ class ZarrDatasetWrite(DatasetWrite):
         given = given | {name: with_storable_chunks(data, given)}
         # zarr-python notices the records when it lists a group.
         warnings.filterwarnings("ignore", r"Object at \.tessera-unfinished is not recognized")
-        with scoped.variable(record_warnings.is_writing, True), self._ending():
+        with self._ending():
             if not settings.resumes_writes():
                 return writer(**given)
             from tessera._compat.xarray.resume.call import Call

@@ -16,7 +16,6 @@ from tessera import _core
 from tessera._graph.layout.parts import follows_dask, with_chunks
 from tessera._runtime import sessions
 from tessera._serialize.secrets import StorageOptions
-from tessera.array._base import record_warnings
 from tessera.array._base.auto_chunks import parts_in
 from tessera.array._base.chunks import (
     Chunks,
@@ -25,6 +24,7 @@ from tessera.array._base.chunks import (
     normalize,
     normalize_chunks,
 )
+from tessera.array._base.doubts import Opening, salvages, salvaging
 from tessera.array._base.dtypes import dtype_of
 from tessera.array._base.encoded import encoded
 from tessera.array._base.stored_grids import Grid, clipped
@@ -94,7 +94,9 @@ class NativeDataset:
         decode_cf: bool = False,
         missing_is_error: bool = False,
         consolidated: bool = True,
+        salvage: bool | None = None,
     ) -> None:
+        self.salvages = salvages() if salvage is None else salvage
         self.location, self.decode_cf, self.missing_is_error = location, decode_cf, missing_is_error
         self.consolidated = consolidated  # whether a server's consolidated metadata is used
         self.given = StorageOptions(storage_options or {})  # to which fsspec adds its own
@@ -102,7 +104,7 @@ class NativeDataset:
         self._handle: object = None
 
     def __reduce__(self) -> tuple[Any, ...]:
-        flags = self.decode_cf, self.missing_is_error, self.consolidated
+        flags = self.decode_cf, self.missing_is_error, self.consolidated, self.salvages
         return NativeDataset, (self.location, self.options, *flags)
 
     @property
@@ -111,7 +113,9 @@ class NativeDataset:
             flags = self.decode_cf, self.missing_is_error
             path, server = os.fsencode(self.location), server_of(self.options, self.location)
             session = sessions.current()
-            self._handle = _core.dataset_open(session, path, *flags, server, self.consolidated)
+            self._handle = _core.dataset_open(
+                session, path, *flags, server, self.consolidated, None, self.salvages
+            )
         return self._handle
 
     def describe(self, name: str) -> dict[str, Any]:
@@ -149,9 +153,10 @@ class NativeDataset:
         from tessera.array._ops.io import fallback
 
         flags = self.decode_cf, self.missing_is_error
-        if kind.startswith("zarr"):
-            return fallback.of_zarr(self.zarr_store(), *flags, self.consolidated)
-        return fallback.of_file(self.file(), kind, *flags, split_at_file(self.location)[1])
+        with salvaging(self.salvages):
+            if kind.startswith("zarr"):
+                return fallback.of_zarr(self.zarr_store(), *flags, self.consolidated)
+            return fallback.of_file(self.file(), kind, *flags, split_at_file(self.location)[1])
 
 
 class DescribedDataset(NativeDataset):
@@ -163,11 +168,17 @@ class DescribedDataset(NativeDataset):
         options: Mapping[str, Any],
         metadata: str,
         missing_is_error: bool,
+        opening: Opening | None = None,
     ) -> None:
-        super().__init__(location, options, False, missing_is_error)
+        super().__init__(
+            location, options, False, missing_is_error, True, opening.salvages if opening else None
+        )
+        has_no_records = opening is not None and not opening.records
         path, server = os.fsencode(location), server_fields(options, location)
         flags = False, missing_is_error
-        self._handle = _core.dataset_open(sessions.current(), path, *flags, server, True, metadata)
+        self._handle = _core.dataset_open(
+            sessions.current(), path, *flags, server, True, metadata, self.salvages, has_no_records
+        )
 
 
 class _RemoteFile(File):
@@ -196,7 +207,7 @@ class ForeignDataset:
         prefix: str = "",
     ) -> None:
         self._describe, self.kind, self.opened = describe, kind, opened
-        self.decode_cf, self.prefix = decode_cf, prefix
+        self.decode_cf, self.prefix, self.salvages = decode_cf, prefix, salvages()
 
     def describe(self, name: str) -> dict[str, Any]:
         told = self._describe("/".join(filter(None, f"{self.prefix}/{name}".split("/"))))
@@ -265,6 +276,9 @@ class Entry:
         Whether an HDF5 dataset uses these filters.
     refusal : str or None
         The reason why Tessera's own reader cannot read the entry.
+    unfinished : str or None
+        A description of a write that was interrupted or is still running, if Tessera's own reader
+        has found one.
     """
 
     def __init__(self, dataset: NativeDataset | ForeignDataset, name: str) -> None:
@@ -272,7 +286,7 @@ class Entry:
         self._take(name, dataset.describe(name))
 
     def _take(self, name: str, told: dict[str, Any]) -> None:
-        record_warnings.report(told.get("unfinished"))
+        self.unfinished: str | None = told.get("unfinished")
         self._source: Any = told["source"]  # what another reader slices
         self.name = name.strip("/")
         self.format: str = told["format"]
@@ -343,7 +357,8 @@ class Entry:
         if isinstance(self._dataset, ForeignDataset):
             from tessera.array._ops.io.fallback import array_of
 
-            return array_of(self, chunks, self._dataset.decode_cf)
+            with salvaging(self._dataset.salvages):
+                return array_of(self, chunks, self._dataset.decode_cf)
         try:
             return self._native_array(chunks)
         except (ValueError, TypeError) as error:
@@ -380,7 +395,10 @@ def _through_fsspec(dataset: NativeDataset) -> ForeignDataset:
     from tessera.array._ops.io.fallback import dataset_of
 
     flags = dataset.decode_cf, dataset.missing_is_error
-    return dataset_of(dataset.location, dataset.given, *flags, consolidated=dataset.consolidated)
+    with salvaging(dataset.salvages):
+        return dataset_of(
+            dataset.location, dataset.given, *flags, consolidated=dataset.consolidated
+        )
 
 
 def entry_of(dataset: NativeDataset, name: str) -> Entry:

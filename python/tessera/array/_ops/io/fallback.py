@@ -11,7 +11,7 @@ from typing import TYPE_CHECKING, Any
 import numpy as np
 
 from tessera._util.warnings import warn
-from tessera.array._base.record_warnings import report_source
+from tessera.array._base.doubts import opened
 from tessera.array._ops.convert import from_array
 from tessera.array._ops.io import hdf5_read, netcdf3, zarr_python
 from tessera.array._ops.io.entry import Entry, ForeignDataset
@@ -122,8 +122,6 @@ def array_of(entry: Entry, chunks: Chunks, decode_cf: bool) -> Array:
     if chunks is None:
         is_unsized = source.dtype.hasobject or source.dtype.kind == "T"
         chunks = (entry.chunks or -1) if is_unsized or "zarr" in entry.format else "auto"
-    reading = offer(source, chunks)
-    if reading is not None:
-        report_source(source)
+    reading = offer(source := opened(source), chunks)
     x = from_array(source, chunks) if reading is None else reading.array()
     return _unpacked(x, entry) if decode_cf and x.dtype.kind in "iuf" else x

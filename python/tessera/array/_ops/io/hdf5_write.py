@@ -11,8 +11,6 @@ from itertools import accumulate, pairwise, product
 from typing import TYPE_CHECKING, Any
 
 from tessera._graph.sources import Sources
-from tessera._util import scoped
-from tessera.array._base.record_warnings import is_writing
 from tessera.array._ops.convert import expression_of
 from tessera.array._ops.io.store import store
 from tessera.array._ops.io.unfinished import UnfinishedFile
@@ -138,7 +136,7 @@ def to_hdf5(filename: Any, *args: Any, chunks: Any = True, **options: Any) -> No
     h5py = importlib.import_module("h5py")
     if isinstance(filename, (str, bytes, os.PathLike)):
         filename = os.path.expanduser(filename)
-    with scoped.variable(is_writing, True), contextlib.ExitStack() as stack:
+    with contextlib.ExitStack() as stack:
         staged = None
         if (draft := _begin_draft(stack, filename, arrays)) is not None:
             filename = draft

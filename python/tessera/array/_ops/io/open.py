@@ -17,8 +17,14 @@ from tessera._util import shared_files
 from tessera._util.warnings import warn, warn_unknown
 from tessera.array._base.calls import make
 from tessera.array._base.chunks import Chunks, Size, normalize, shape_of
+from tessera.array._base.doubts import (
+    has_file_record,
+    opened,
+    require_finished_file,
+    salvages,
+    salvaging,
+)
 from tessera.array._base.dtypes import has_native_order, is_encoded
-from tessera.array._base.record_warnings import report_source
 from tessera.array._functions.sliced import chunks_for
 from tessera.array._ops import convert
 from tessera.array._ops.convert import expression_of
@@ -116,13 +122,13 @@ def from_array(
     array([12, 15, 18, 21])
     """
     options = {"getitem": getitem, "meta": meta, "asarray": asarray} | unknown
+    x = opened(x)
     is_plain = getitem is None and meta is None and not hasattr(lock, "acquire")
     if is_plain and type(x).__module__.startswith(("h5py.", "zarr.")) and hasattr(x, "shape"):
         from tessera.array._ops.io.readers.offer import offer
 
         sizes = chunks_for(x, chunks)
         if (reading := offer(x, sizes)) is not None:
-            report_source(x)
             warn_unknown("from_array", unknown, ("fancy", "inline_array"))
             return with_name(reading._replace(stored=reading.stored.rechunk(sizes)).array(), name)
     is_shared = copy is not None and not copy
@@ -141,6 +147,7 @@ def open_store(
     missing_is_error: bool = False,
     storage_options: Mapping[str, Any] | None = None,
     consolidated: bool = True,
+    salvage: bool | None = None,
 ) -> Entry:
     """Open a Zarr, HDF5, NetCDF, TIFF, NPZ or NPY store to inspect its groups and arrays.
 
@@ -164,6 +171,9 @@ def open_store(
     consolidated : bool, default True
         Use the consolidated metadata of a Zarr store, if it has any. That saves a request for each
         array, but may be out of date. Tessera never uses it for a local path.
+    salvage : bool, optional
+        Also read the elements that an unfinished write covers, which otherwise raises ValueError.
+        They may be old, new or fill values. The default is the setting "array.salvage", which is off.
 
     Returns
     -------
@@ -192,9 +202,10 @@ def open_store(
     if text is None:
         from tessera.array._ops.io.fallback import dataset_of
 
-        dataset = dataset_of(location, storage_options, *flags, consolidated=consolidated)
+        with salvaging(salvage):
+            dataset = dataset_of(location, storage_options, *flags, consolidated=consolidated)
         return Entry(dataset, name or "")
-    return entry_of(NativeDataset(text, storage_options, *flags, consolidated), name or "")
+    return entry_of(NativeDataset(text, storage_options, *flags, consolidated, salvage), name or "")
 
 
 def from_hdf5(
@@ -204,6 +215,7 @@ def from_hdf5(
     *,
     decode_cf: bool = False,
     storage_options: Mapping[str, Any] | None = None,
+    salvage: bool | None = None,
 ) -> Array:
     """Open an HDF5 dataset or a NetCDF variable as a lazy array.
 
@@ -222,6 +234,8 @@ def from_hdf5(
     storage_options : dict, optional
         Options for a remote store, such as `anon`, `profile` or `timeout`. If Tessera does not know
         one of them, all are passed to fsspec.
+    salvage : bool, optional
+        Also read the elements that an unfinished write covers, as in `open_store`.
 
     Returns
     -------
@@ -240,7 +254,9 @@ def from_hdf5(
     >>> da.from_hdf5("data.h5", "group/x", chunks=3)[2:].compute()
     array([2, 3, 4, 5])
     """
-    entry = open_store(path, name, decode_cf=decode_cf, storage_options=storage_options)
+    entry = open_store(
+        path, name, decode_cf=decode_cf, storage_options=storage_options, salvage=salvage
+    )
     return entry.array(chunks)
 
 
@@ -318,7 +334,9 @@ def _read_info(folder: str) -> Any:
         return Reader(file).load()
 
 
-def from_npy(path: str | os.PathLike[str], chunks: Chunks = "auto") -> Array:
+def from_npy(
+    path: str | os.PathLike[str], chunks: Chunks = "auto", *, salvage: bool | None = None
+) -> Array:
     """Open an NPY file as a lazy array.
 
     Parameters
@@ -327,6 +345,8 @@ def from_npy(path: str | os.PathLike[str], chunks: Chunks = "auto") -> Array:
         The file. The call reads only its header, and tasks read the parts that they need.
     chunks : int, tuple, dict or str, default "auto"
         Chunk sizes, in any form that `rechunk` accepts. "auto" gives chunks of about 128 MiB.
+    salvage : bool, optional
+        Also read the elements that an unfinished write covers, as in `open_store`.
 
     Returns
     -------
@@ -346,10 +366,13 @@ def from_npy(path: str | os.PathLike[str], chunks: Chunks = "auto") -> Array:
     array([3, 4, 5])
     """
     path = shared_files.fresh(os.path.expanduser(path))
-    UnfinishedFile(os.fsdecode(path)).report()
+    with salvaging(salvage):
+        require_finished_file(os.fsdecode(path))
     data = np.load(path, mmap_mode="r")
     if is_encoded(data.dtype):
         return open_encoded(path, data, chunks)
+    if has_file_record(os.fsdecode(path)):
+        return open_store(path, salvage=salvage).array(chunks)
     made: Array = make.load_npy(path, normalize(chunks, data.shape, data.itemsize))
     return made
 
@@ -361,6 +384,7 @@ def from_npy_stack(
     axis: int | None = None,
     new_axis: bool = False,
     chunks: Chunks = None,
+    salvage: bool | None = None,
 ) -> Array:
     """Open several NPY files as one lazy array.
 
@@ -378,6 +402,8 @@ def from_npy_stack(
         Stack the files along a new axis at position `axis`, instead of concatenating them.
     chunks : int, tuple, dict or str, optional
         Chunk sizes of the result, in any form that `rechunk` accepts.
+    salvage : bool, optional
+        Also read the elements that an unfinished write covers, as in `open_store`.
 
     Returns
     -------
@@ -386,20 +412,23 @@ def from_npy_stack(
 
     Notes
     -----
-    Dask accepts only a directory that has the file `info`, and does not have the last three
+    Dask accepts only a directory that has the file `info`, and does not have the last four
     parameters.
     """
+    salvage = salvages() if salvage is None else salvage
     if isinstance(dirname, (str, os.PathLike)):
         folder = shared_files.fresh(os.path.expanduser(dirname))
-        UnfinishedFile(f"{folder}/info").report()
+        with salvaging(salvage):
+            require_finished_file(f"{folder}/info")
         info = _read_info(folder)
         count = sum(name.endswith(".npy") and name[:-4].isdigit() for name in os.listdir(folder))
         if info is not None:
             count, axis = len(info["chunks"][info["axis"]]), info["axis"] if axis is None else axis
         dirname = [f"{folder}/{number}.npy" for number in range(count)]
     files = tuple(os.fsencode(os.path.expanduser(path)) for path in dirname), axis or 0, new_axis
-    if files[0] and has_encoded(files[0][0]):
-        parts = [from_npy(os.fsdecode(path), -1) for path in files[0]]
+    is_salvaged = salvage and any(has_file_record(os.fsdecode(path)) for path in files[0])
+    if is_salvaged or (files[0] and has_encoded(files[0][0])):
+        parts = [from_npy(os.fsdecode(path), -1, salvage=salvage) for path in files[0]]
         joined = (stack if new_axis else concatenate)(parts, axis or 0)
         return joined if chunks is None else joined.rechunk(chunks)
     x: Array = _core.open_stack(current(), *files, ())

@@ -8,17 +8,22 @@ write removes it by writing all of its elements. docs/guide/resume.md specifies 
 import contextlib
 import json
 import os
-import unicodedata
 from collections.abc import Callable, Collection, Iterator, Mapping, Sequence
 from typing import Any
 
 from tessera._graph.writes import Transaction
 from tessera._serialize.identity import digest
-from tessera._util import shared_files
 from tessera._util.file_version import version_of
 from tessera._util.warnings import warn
-from tessera.array._base.record_warnings import is_writing, record_names, warning_of
-from tessera.array._base.records import UNFINISHED, VERSION, Objects, Record, objects_in
+from tessera.array._base.doubts import canonical_name as canonical_name
+from tessera.array._base.records import (
+    UNFINISHED,
+    VERSION,
+    Objects,
+    Record,
+    objects_in,
+    record_names,
+)
 from tessera.array._ops.io.drafting.draft_names import is_running, owner
 
 Box = Sequence[range]  # the indices along each axis
@@ -26,12 +31,6 @@ Box = Sequence[range]  # the indices along each axis
 WHOLE = ""  # in place of the name of a variable: the array or the file itself
 # Hundreds of programs may write regions of one store, and must not all read each other's records.
 EXAMINED_MAX = 16
-
-
-def canonical_name(name: str) -> str:
-    """Return the same text for all spellings of the path of a variable."""
-    parts = (part for part in name.split("/") if part not in ("", "."))
-    return unicodedata.normalize("NFC", "/".join(parts))
 
 
 def _fields(box: Box) -> Record:
@@ -139,7 +138,9 @@ class Unfinished(Transaction):
             if was_open:
                 self._objects.remove(self.key)
         except PermissionError:
-            warn(f"cannot delete {self._objects.root}/{self.key}, so readers will warn of it")
+            warn(
+                f"cannot delete {self._objects.root}/{self.key}, so readers will refuse its elements"
+            )
 
     def abort(self) -> None:
         """End a write that has failed. Without its owner, a later write may remove the record."""
@@ -228,8 +229,3 @@ class UnfinishedFile:
         finally:
             if is_done or is_intact():
                 self._replace(self._variables() - added)
-
-    def report(self) -> None:
-        """Warn a reader if the file has a record."""
-        if not is_writing.get() and shared_files.exists(f"{self._objects.root}/{self._key}"):
-            warn(warning_of(self._path, f"the file {self._key} beside it"))

@@ -7,7 +7,7 @@ import contextlib
 import copy
 import os
 import re
-from collections.abc import Callable, Mapping
+from collections.abc import Mapping
 from functools import partial
 from importlib.util import find_spec
 from typing import TYPE_CHECKING, Any, NamedTuple
@@ -21,11 +21,12 @@ from tessera._graph.writes import deferred, perform
 from tessera._runtime.fast_paths import require
 from tessera._runtime.sessions import current
 from tessera._runtime.settings import resumes_writes
-from tessera._util import policy, scoped, shared_files, versions
+from tessera._util import policy, shared_files, versions
 from tessera._util.warnings import warn, warn_unknown
-from tessera.array._base import adapt, record_warnings
+from tessera.array._base import adapt
 from tessera.array._base.chunk_types import is_foreign
 from tessera.array._base.chunks import Chunks, normalize_chunks
+from tessera.array._base.doubts import salvaging
 from tessera.array._ops.convert import asarray, from_array, in_native_order, without_mask
 from tessera.array._ops.io import zarr_python
 from tessera.array._ops.io.entry import Entry, NativeDataset, entry_of
@@ -164,8 +165,8 @@ def from_zarr(
     zarr_format : {2, 3}, optional
         The format that the store must have. By default either is accepted.
     **options
-        `decode_cf` and `missing_is_error`, as in `open_store`. zarr-python's `mode` may be "r",
-        "r+" or "a"; the array must exist, and is only read.
+        `decode_cf`, `missing_is_error` and `salvage`, as in `open_store`. zarr-python's `mode` may
+        be "r", "r+" or "a"; the array must exist, and is only read.
 
     Returns
     -------
@@ -187,6 +188,18 @@ def from_zarr(
     >>> x[2:5].compute()
     array([2, 3, 4])
     """
+    with salvaging(options.pop("salvage", None)):
+        return _opened(url, component, storage_options, chunks, zarr_format, options)
+
+
+def _opened(
+    url: Any,
+    component: str | None,
+    storage_options: Mapping[str, Any] | None,
+    chunks: Chunks,
+    zarr_format: int | None,
+    options: dict[str, Any],
+) -> Array:
     if options.pop("mode", "r") not in ("r", "r+", "a"):
         raise ValueError("from_zarr: the mode must be one that opens an existing array")
     if unknown := options.keys() - {"decode_cf", "missing_is_error"}:
@@ -257,12 +270,6 @@ def _converted(x: Array, stored: Array, url: Any) -> Array:
     return cast_checked(x, stored.dtype, "to_zarr: the array") if is_rounded or is_assigned else x
 
 
-def _as_writer(opener: Callable[[], Any]) -> Any:
-    """Open the target of a write, of which other parts may be unfinished."""
-    with scoped.variable(record_warnings.is_writing, True):
-        return opener()
-
-
 def _may_keep_format(how: _Request, settings: Mapping[str, Any]) -> bool:
     """Whether Dask would write format 3 for an overwrite that takes the format of its store."""
     is_open = how.overwrite and not how.is_in_place and settings.get("zarr_format") is None
@@ -291,9 +298,9 @@ def _write_natively(x: Array, location: str, how: _Request, settings: dict[str, 
     stored = partial(from_zarr, location, how.component, storage_options)
     root = partial(open_store, location, storage_options=storage_options)
     if how.mode == "r+":
-        _as_writer(root)
+        root()
     if how.append_axis is not None or how.is_in_place:
-        old = _as_writer(stored)
+        old = stored()
         if how.append_axis is not None:
             options = options._replace(mode=APPEND, axis=how.append_axis)
         else:
@@ -316,7 +323,7 @@ def _write_natively(x: Array, location: str, how: _Request, settings: dict[str, 
     # Until now the engine could refuse the write, and zarr-python might choose another format.
     if _may_keep_format(how, settings):
         with contextlib.suppress(OSError, ValueError):  # a deferred write may have made no store
-            if _as_writer(root).format == "zarr2":
+            if root().format == "zarr2":
                 _warn_of_kept_format()
     return made
 

@@ -72,8 +72,8 @@ def test_a_process_is_killed(tmp_path, options, place, kind, victim):  # noqa: F
         np.testing.assert_array_equal(found, VALUES[:OLD_ROWS])
         return
     if client.returncode != 0:
-        with pytest.warns(UserWarning, match="has an unfinished write"):
-            xr.open_zarr(location, storage_options=given)
+        with pytest.raises(ValueError, match="has an unfinished write"):
+            xr.open_datatree(location, engine="zarr", storage_options=given).load()
     assert np.all((found == VALUES) | ((found == before) & (client.returncode != 0)))
     if kind == "tree" and client.returncode == 0:
         np.testing.assert_array_equal(*elements(location, "g/v", given), -VALUES)

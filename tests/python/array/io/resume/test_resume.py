@@ -380,8 +380,8 @@ def test_readers_report_an_unfinished_write(budget):
     budget.interrupt(lambda: x.to_zarr("s", "old", region=slice(12), resume=True), (2, 0))
     budget.interrupt(lambda: x.to_zarr("s", "new", resume=True), (2, 0))
 
-    with pytest.warns(UserWarning, match="old has an unfinished write"):
-        da.from_zarr("s", "old")
+    with pytest.raises(ValueError, match="old: this part has an unfinished write"):
+        da.from_zarr("s", "old").compute()
     with pytest.raises(ValueError, match="new has an unfinished write"):
         da.from_zarr("s", "new")
     listed = tessera_store("list", "s")
@@ -501,8 +501,8 @@ def test_a_killed_region_is_recognizable_without_the_request(program):
 
     run("a", "{'region': slice(40)}", kill_at=32, resume=False)
 
-    with pytest.warns(UserWarning, match="unfinished write"):
-        da.from_zarr("a")
+    with pytest.raises(ValueError, match="has an unfinished write"):
+        da.from_zarr("a").compute()
     da.ones((40, 6), chunks=(1, 6)).to_zarr("a", region=slice(40))
     assert_array_equal(da.from_zarr("a").compute(), np.ones((40, 6)))
 

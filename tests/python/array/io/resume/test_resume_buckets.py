@@ -76,8 +76,8 @@ def test_a_changed_object_of_a_source_is_refused(budget, url, options):
 
     with pytest.raises(ValueError, match="cannot resume"):
         write()
-    with pytest.warns(UserWarning, match="unfinished write"):
-        da.from_zarr(f"{url}/a", None, options)
+    with pytest.raises(ValueError, match="has an unfinished write"):
+        da.from_zarr(f"{url}/a", None, options).compute()
 
 
 def test_the_newer_of_two_runs_takes_over(url, options):
@@ -105,8 +105,8 @@ def test_xarray_resumes_an_append(budget, url, options):
     with tessera.config.set({"array.resume": True}):
         budget.interrupt(program, (3, 1))
         done = done_among(key for key in objects(url, options) if key.startswith("/b/"))
-        with pytest.warns(UserWarning, match="unfinished write"):
-            xarray.open_zarr(url, storage_options=options, chunks=None)
+        with pytest.raises(ValueError, match="has an unfinished write"):
+            xarray.open_zarr(url, storage_options=options, chunks=None).load()
         program()
 
     assert sorted(budget.calls) == sorted(ALL - done)

@@ -100,8 +100,8 @@ def test_a_program_computes_only_the_missing_chunks(budget, name):
     budget.interrupt(lambda: program("s", budget), (3, 1))
     folder = max(pathlib.Path("s").rglob("b"))
     done = {(i % 4, j) for i, j in done_in(folder)}
-    with pytest.warns(UserWarning, match="has an unfinished write"):
-        xarray.open_datatree("s", engine="zarr", chunks=None)
+    with pytest.raises(ValueError, match="has an unfinished write"):
+        xarray.open_datatree("s", engine="zarr", chunks=None).load()
 
     program("s", budget)
 

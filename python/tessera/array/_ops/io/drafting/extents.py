@@ -12,8 +12,6 @@ from typing import Any
 
 from tessera import _core
 from tessera._runtime import sessions
-from tessera._util import scoped
-from tessera.array._base.record_warnings import is_writing
 from tessera.array._ops.io.entry import Entry, NativeDataset
 from tessera.array._ops.io.unfinished import canonical_name
 
@@ -71,8 +69,7 @@ def _by_h5py(path: str, names: list[str]) -> dict[str, list[Range]]:
 
 def extents_of(path: str) -> dict[str, list[Range]]:
     """Return the ranges of each variable by its canonical name."""
-    with scoped.variable(is_writing, True):
-        found = _by_engine(path)
+    found = _by_engine(path)
     known = sum(end - start for ranges in found.values() for start, end in ranges)
     others = [name for name, ranges in found.items() if not ranges]
     if others and os.path.getsize(path) - known > UNKNOWN_BYTES_MAX:

@@ -20,10 +20,9 @@ from tessera._runtime.errors import UnsupportedError
 from tessera._runtime.fast_paths import DeclinedError, declining, engine_may_refuse, require
 from tessera._runtime.sessions import current
 from tessera._serialize.identity import Remembered
-from tessera._util import scoped
 from tessera._util.locations import plain_directory
 from tessera.array._base.chunks import Chunks, normalize
-from tessera.array._base.record_warnings import is_writing
+from tessera.array._base.doubts import opening_of
 from tessera.array._functions.rereading import Condition, Planning, Rereading, files_change
 from tessera.array._ops.convert import as_opened
 from tessera.array._ops.io.clients.zarr_config import configured_workers, require_usual, with_limits
@@ -106,7 +105,9 @@ def read_table(array: Any, chunks: Chunks) -> Reading:
 
 def _dataset_of(array: Any, place: Place) -> DescribedDataset:
     with engine_may_refuse():
-        return DescribedDataset(*place, _metadata_of(array), _missing_is_error(array))
+        return DescribedDataset(
+            *place, _metadata_of(array), _missing_is_error(array), opening_of(array)
+        )
 
 
 def _entry_of(dataset: NativeDataset, name: str) -> Entry:
@@ -116,8 +117,7 @@ def _entry_of(dataset: NativeDataset, name: str) -> Entry:
 
 def _local_entry(array: Any, path: str, name: str) -> Entry:
     """Tasks compare the stored document with the given one, so the engine must understand both."""
-    with scoped.variable(is_writing, True):  # the caller looks for an unfinished write
-        refusal = _entry_of(NativeDataset(path, None), name).refusal
+    refusal = _entry_of(NativeDataset(path, None), name).refusal
     require(not refusal, f"the engine refuses it: {refusal}")
     return _entry_of(_dataset_of(array, Place(path, {})), name)
 

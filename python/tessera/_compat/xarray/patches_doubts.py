@@ -1,0 +1,62 @@
+# SPDX-License-Identifier: Apache-2.0
+"""Lets xarray's engines refuse the elements that an unfinished write covers.
+
+Only readers call `load` of a store, so xarray's writers can still look at their targets.
+"""
+
+from typing import Any
+
+import xarray
+from xarray.core import indexing
+
+from tessera._compat.patches import Function, wraps
+from tessera._compat.xarray.internals.layers import backend_of
+from tessera._compat.xarray.internals.managers import opened_by
+from tessera._compat.xarray.refused import refused
+from tessera._util.locations import is_zarr_array
+from tessera.array._base import doubts
+
+
+def _zarr_array(variable: Any) -> Any:
+    array = getattr(backend_of(variable._data), "_array", None)
+    return array if is_zarr_array(array) else None
+
+
+def _checked(variable: Any, path: str, name: str) -> Any:
+    if (doubt := doubts.doubt_of_file(path, name)) is None:
+        return variable
+    data = refused(variable.shape, variable.dtype, doubt)
+    return xarray.Variable(variable.dims, data, variable.attrs, variable.encoding)
+
+
+@wraps("xarray.backends.common:AbstractDataStore.load")
+def _load(usual: Function, /, store: Any) -> Any:
+    variables, attributes = usual(store)
+    arrays = (_zarr_array(variable) for variable in variables.values())
+    doubts.note_opening([array for array in arrays if array is not None])
+    opened = opened_by(getattr(store, "_manager", None))
+    if opened is None or not doubts.has_file_record(opened.path):
+        return variables, attributes
+    group = getattr(store, "_group", None) or ""
+    checked = {name: _checked(x, opened.path, f"{group}/{name}") for name, x in variables.items()}
+    return type(variables)(checked), attributes
+
+
+@wraps("xarray.backends.zarr:ZarrArrayWrapper.__getitem__")
+def _get(usual: Function, /, wrapper: Any, key: Any) -> Any:
+    _require_finished(wrapper.get_array(), key)
+    return usual(wrapper, key)
+
+
+@wraps(
+    "xarray.backends.zarr:ZarrArrayWrapper.async_getitem",
+    when=hasattr(xarray.Variable, "load_async"),
+)
+def _get_later(usual: Function, /, wrapper: Any, key: Any) -> Any:
+    _require_finished(wrapper.get_array(), key)
+    return usual(wrapper, key)
+
+
+def _require_finished(array: Any, key: Any) -> None:
+    if doubts.opening_of(array) is not None:
+        doubts.require_finished(array, key.tuple, isinstance(key, indexing.VectorizedIndexer))
