@@ -23,6 +23,10 @@ class Transaction(abc.ABC):
     def begin(self) -> None:
         """Record that the target is incomplete. No task of the compute has run yet."""
 
+    def placed(self, targets: Sequence[Any]) -> Sequence[Any]:
+        """Return the targets of a write where the next attempt has them."""
+        return targets
+
     def commit(self) -> None:  # noqa: B027
         """End the attempt after its write was committed."""
 

@@ -29,8 +29,10 @@ def test_programs_give_the_results_of_dask(seeds, expected, options, tmp_path):
 
 
 @pytest.mark.parametrize(
-    "options", [["--kills", "1"], ["--client", "--failures", "3"]], ids=["embedded", "client"]
+    "options",
+    [["--kills", "1", "--races", "1"], ["--client", "--failures", "3"]],
+    ids=["embedded", "client"],
 )
-def test_an_interrupted_write_leaves_the_old_data_or_a_warning(options):
+def test_an_interrupted_write_leaves_the_old_data_or_the_new(options):
     command = [sys.executable, "-m", "tessera", "-m", "differential.faults", "0:999", *options]
     subprocess.run(command, cwd=pathlib.Path(__file__).parents[1], check=True, timeout=3000)

@@ -10,7 +10,7 @@ import errno
 import fcntl
 import json
 import os
-from collections.abc import Callable, Collection, Iterable
+from collections.abc import Callable, Iterable
 from importlib import import_module
 from typing import Any, NamedTuple
 
@@ -203,16 +203,6 @@ class InStore(Objects):
 
     def remove_tree(self, folder: str) -> None:
         self._wait(self._store.delete_dir(self._key(folder)))
-
-    def remove_members(self, names: Collection[str]) -> None:
-        """Remove objects and folders. All documents in them go before the first chunk."""
-        prefix = f"{self._path}/".lstrip("/")
-        keys = [key.lstrip("/") for key in self._list(self._store.list_prefix, prefix)]
-        own = [name for name in names if f"{prefix}{name}" in keys]
-        self._wait(*(self._store.delete(self._key(name)) for name in own))
-        inner = (key for key in keys if key.startswith(prefix) and "/" in key[len(prefix) :])
-        self._wait(*(self._store.delete(x) for x in inner if x.rpartition("/")[2] in DOCUMENTS))
-        self._wait(*(self._store.delete_dir(self._key(x)) for x in names if x not in own))
 
 
 def record_names(objects: Objects, folder: str = UNFINISHED) -> list[str]:

@@ -101,11 +101,11 @@ tempfile.tempdir = os.path.abspath("small")
 for how in {}, {"format": "NETCDF3_64BIT"}:
     path.unlink()
     ones("old", 80_000).to_netcdf(path, **how)
-    for factor, mode in (2, "w"), (3, "a"):
-        with pytest.warns(UserWarning, match="no room for a temporary copy"):
-            (factor * ones("old", 80_000)).to_netcdf(path, mode, **how)
-        assert xr.load_dataset(path).old.sum() == factor * 80_000
     before = path.read_bytes()
+    for mode in "wa":
+        with pytest.raises((OSError, RuntimeError)):
+            (2 * ones("old", 80_000)).to_netcdf(path, mode, **how)
+        assert path.read_bytes() == before
     with xr.open_dataset(path, chunks=9000, chunked_array_type="tessera") as own:
         with pytest.raises(OSError, match="No space"):
             (own + 1).to_netcdf(path, "a", **how)

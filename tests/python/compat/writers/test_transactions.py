@@ -12,12 +12,10 @@ import warnings
 from concurrent.futures import ThreadPoolExecutor
 
 import numpy as np
-import obstore.store
 import pytest
 import tessera
 import tessera.array as da
 import xarray as xr
-import zarr
 from counting import bytes_moved
 from test_minio import bucket, minio  # noqa: F401
 from test_store_program import in_a_room  # noqa: F401
@@ -100,28 +98,6 @@ def test_a_refused_write_creates_nothing(write):
     assert os.listdir() == []
 
 
-def test_an_overwrite_removes_the_old_chunks_before_it_writes():
-    def look(block):
-        assert not list(pathlib.Path().rglob("old"))
-        return block
-
-    OLD.rename(v="old").to_zarr("a.zarr")
-    series(da.from_array(VALUES, 4).map_blocks(look, meta=VALUES[:0])).to_zarr("a.zarr", mode="w")
-    assert xr.load_dataset("a.zarr").identical(series(VALUES))
-
-
-def test_an_array_that_does_not_fit_beside_the_old_one_replaces_it_in_place(monkeypatch):
-    da.from_array(-VALUES, 4).to_zarr("a.zarr")
-    usage = shutil.disk_usage(".")._replace(free=50)
-    monkeypatch.setattr(shutil, "disk_usage", lambda path: usage)
-    (da.from_zarr("a.zarr") * 2).to_zarr("a.zarr", overwrite=True)  # which needs the old one
-    np.testing.assert_array_equal(zarr.open_array("a.zarr")[:], -2 * VALUES)
-    with pytest.warns(UserWarning, match="no room for both versions"):
-        da.arange(12.0, chunks=4).to_zarr("a.zarr", overwrite=True)
-    with quiet():
-        np.testing.assert_array_equal(da.from_zarr("a.zarr"), VALUES)
-
-
 def test_a_failed_addition_is_undone(anywhere):
     OLD.to_zarr("a.zarr")
     added = series(failing_while("broken")).rename(v="u").assign_coords(x=OLD.x)
@@ -198,43 +174,6 @@ def test_only_a_write_of_the_same_elements_ends_the_record_of_a_region(place, re
         da.from_zarr(url, "v", storage_options=given)
 
 
-@pytest.mark.minio
-def test_an_overwrite_in_a_bucket_warns_until_it_is_repeated(options, tmp_path):  # noqa: F811
-    url, given = f"s3://data/{tmp_path.name}", {"storage_options": options}
-    OLD.to_zarr(url, **given)
-    with pytest.raises(ZeroDivisionError):
-        series(failing_while("broken")).to_zarr(url, mode="w", **given)
-    with unfinished():
-        xr.open_zarr(url, **given).load()
-    series(da.from_array(VALUES, 4)).to_zarr(url, mode="w", **given)
-    with quiet():
-        assert xr.open_zarr(url, **given).load().identical(series(VALUES))
-
-
-STORES = {
-    "obstore": lambda: zarr.storage.ObjectStore(
-        obstore.store.LocalStore(os.path.abspath("a"), mkdir=True)
-    ),
-    "wrapper": lambda: zarr.storage.WrapperStore(zarr.storage.LocalStore("a.zarr")),
-    "suffix": lambda: "a.zip",
-    "fragment": lambda: "a#1",
-}
-
-
-@pytest.mark.parametrize("make", STORES.values(), ids=STORES)
-def test_an_overwrite_of_another_kind_of_store_warns_until_it_is_repeated(make):
-    OLD.to_zarr(make(), mode="w")
-    with pytest.raises(ZeroDivisionError):
-        series(failing_while("broken")).to_zarr(make(), mode="w")
-    with unfinished():
-        xr.open_zarr(make()).load()
-    with unfinished():
-        da.asarray(zarr.open_array(make(), path="v", mode="r")).compute()
-    series(da.from_array(VALUES, 4)).to_zarr(make(), mode="w")
-    with quiet():
-        assert xr.open_zarr(make()).load().identical(series(VALUES))
-
-
 @ENGINES
 def test_a_refused_dataset_in_memory_leaves_the_netcdf_file(engine):
     OLD.to_netcdf("a.nc", engine=engine)
@@ -244,7 +183,7 @@ def test_a_refused_dataset_in_memory_leaves_the_netcdf_file(engine):
     assert files() == before
 
 
-@pytest.mark.parametrize("kind", ["dataset", "stack"])
+@pytest.mark.parametrize("kind", ["stack"])
 def test_an_overwrite_on_a_full_disk_removes_the_old_data_first(monkeypatch, kind):
     def write(x):
         return da.to_npy_stack("a", x) if kind == "stack" else series(x).to_zarr("a", mode="w")

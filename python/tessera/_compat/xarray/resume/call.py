@@ -339,11 +339,28 @@ class Call:
         self._remove_temporary_files()
         return self._write(mode="a" if self._mode in ("w", "w-") else self._mode)
 
-    def _perform(self, is_outdated: bool) -> Any:
-        if is_outdated and self._mode == "w":  # the writes that followed it go too, unless they run
+    @property
+    def location(self) -> str:
+        """The path or the URL of the group."""
+        return self._group
+
+    def starts_again(self) -> bool:
+        """Whether an overwrite has to replace the group, which has no part of its result."""
+        finished = self._finished_record()
+        if finished is not None and self._has_result(finished):
+            return False
+        if finished is None and self._own_record() is not None:
+            return False
+        try:  # the writes that have followed it go too, unless they run
             for key in self._objects.records(UNFINISHED):
                 self._objects.lock(key)
-            return self._begin()
+        finally:
+            self._objects.unlock()
+        _changed.discard(self._group)
+        _replayed.pop(self._group, None)
+        return True
+
+    def _perform(self, is_outdated: bool) -> Any:
         if self._appends:
             self._roll_back_failed_append()
         record = self._own_record()

@@ -27,7 +27,7 @@ from tessera._compat.xarray.internals.engines import (
 )
 from tessera._compat.xarray.many_files.locks import unlock_file
 from tessera._compat.xarray.writers.dataset_write import DatasetWrite, current
-from tessera._compat.xarray.writers.sources import check_sources, may_read
+from tessera._compat.xarray.writers.sources import check_sources
 from tessera._graph.collections import is_expression, lazy_variables, variables_of
 from tessera._graph.compute import compute, persist_now
 from tessera._graph.delayed import Delayed
@@ -41,12 +41,11 @@ from tessera._util.urls import split_url
 from tessera._util.warnings import warn
 from tessera.array._ops.convert import from_array
 from tessera.array._ops.io.drafting import drafts
-from tessera.array._ops.io.drafting.drafts import UNKNOWN_SIZE, Draft, Size
+from tessera.array._ops.io.drafting.drafts import Draft
 from tessera.array._ops.io.entry import Entry, NativeDataset
 from tessera.array._ops.io.unfinished import WHOLE, UnfinishedFile
 
 INCOMPLETE = "_incomplete"  # ends the name of a variable that a failed write has left
-COMPRESSION_KEYS = ("zlib", "compression", "szip", "zstd", "bzip2", "blosc")
 # opening the file again costs as much as compressing a tenth of that
 LOADED_BYTES_MIN = threshold(2**20)
 # A new group is small if it has at most so many bytes, and at most this share of those of its file.
@@ -84,16 +83,20 @@ class _File:
     """
 
     def __init__(self, draft: Draft, changes: list[str] | None) -> None:
-        self.draft, self.changes, self.record = draft, changes, UnfinishedFile(draft.path)
+        self.draft, self.changes = draft, changes
         self.pending: list[str] = []  # the variables that a deferred write has yet to fill
 
+    @property
+    def record(self) -> UnfinishedFile:
+        return UnfinishedFile(self.draft.path)
+
     @contextlib.contextmanager
-    def writing(self, *, keeps_contents: bool = True, size: Size = UNKNOWN_SIZE) -> Iterator[str]:
+    def writing(self, *, keeps_contents: bool = True, only_defines: bool = False) -> Iterator[str]:
         """Take part in the transaction of the draft, and yield its path."""
         if keeps_contents:
             _close_readers(self.draft.path)
         with self.draft.writing(
-            keeps_contents=keeps_contents, changes=self.changes, size=size
+            keeps_contents=keeps_contents, changes=self.changes, only_defines=only_defines
         ) as name:
             try:
                 yield name
@@ -160,7 +163,7 @@ class _File:
             names.clear()
             return
         try:
-            if own and not names:
+            if own and not names and not self.draft.is_held:
                 names.update(self._rename(own))
         except Exception as failure:  # which must not hide the failure of the write
             kept = [one.name for one in own]
@@ -185,16 +188,6 @@ def _paths_of_variables(dataset: Any, group: str | None) -> list[str]:
     else:
         nodes = [("", dataset)]
     return [f"{group or ''}/{path}/{name}" for path, node in nodes for name in node.variables]
-
-
-def _size_of(dataset: Any, options: Mapping[str, Any]) -> Size:
-    """Estimate the size of the file. An encoding in the call may do anything that makes it smaller."""
-    total, is_compressed = 0, bool(options.get("encoding"))
-    for x in variables_of(dataset):
-        dtype = x.encoding.get("dtype")
-        total += x.size * dtype.itemsize if isinstance(dtype, np.dtype) else x.nbytes
-        is_compressed = is_compressed or any(map(x.encoding.get, COMPRESSION_KEYS))
-    return Size(total, is_compressed)
 
 
 def _draft_for(target: Any, size: int) -> Draft | None:
@@ -291,10 +284,11 @@ class NetcdfDatasetWrite(DatasetWrite):
                     with tempfile.TemporaryDirectory() as folder:  # xarray may refuse the group
                         call(datasets, [f"{folder}/{os.path.basename(draft.path)}"])
                     stack.enter_context(draft.lock)
-                    _close_readers(draft.path)
-                elif self._begin_draft(stack, draft, changes, _size_of(dataset, given), datasets):
+                    _close_readers(draft.target)
+                elif self._begin_draft(stack, draft, changes, dataset):
                     targets[index] = draft.name
                     continue
+                draft.release()
                 record = UnfinishedFile(draft.path)
                 stack.enter_context(record.in_place([WHOLE] if changes is None else changes))
             return call(datasets, targets)
@@ -303,7 +297,7 @@ class NetcdfDatasetWrite(DatasetWrite):
         if self._mode not in ("w", "a"):
             return False
         if not any(map(lazy_variables, datasets)):  # an append would have to copy the file
-            return self._mode == "w" and not self.is_deferred
+            return self._mode == "w" and (not self.is_deferred or managers.are_tracked())
         # Only our own deferred writes know how to fill a draft.
         chunked = (x for one in datasets for x in variables_of(one) if x.chunks is not None)
         return not self.is_deferred or (
@@ -315,15 +309,15 @@ class NetcdfDatasetWrite(DatasetWrite):
         stack: contextlib.ExitStack,
         draft: Draft,
         changes: list[str] | None,
-        size: Size,
-        datasets: Sequence[Any],
+        dataset: Any,
     ) -> bool:
         """Return false if the file has to be written in place."""
         file = self._files.get(draft.name) or _File(draft, None if changes is None else [])
         if file.changes is not None:
             file.changes += changes or ()
-        writing = file.writing(keeps_contents=changes is not None, size=size)
-        if drafts.begin(stack, writing, functools.partial(may_read, datasets, draft.path)):
+        only_defines = self.is_deferred and any(True for _ in lazy_variables(dataset))
+        writing = file.writing(keeps_contents=changes is not None, only_defines=only_defines)
+        if drafts.begin(stack, writing):
             self._files[draft.name] = file
             if not self.is_deferred or changes is None:
                 draft.observe(file.note_saved)

@@ -24,6 +24,7 @@ from tessera._compat.xarray.internals.managers import (
 from tessera._compat.xarray.writers.dataset_write import current
 from tessera._compat.xarray.writers.netcdf_write import NetcdfDatasetWrite
 from tessera._compat.xarray.writers.zarr_folders import Folder
+from tessera._compat.xarray.writers.zarr_overwrite import ZarrOverwrite
 from tessera._compat.xarray.writers.zarr_write import ZarrDatasetWrite
 from tessera._graph.collections import lazy_variables
 from tessera._graph.delayed import Delayed
@@ -77,7 +78,11 @@ def _write(usual: Function, /, *args: Any, **keywords: Any) -> Any:
         return usual(*args, **keywords)
     if not is_zarr and given.keys().isdisjoint(("path_or_file", "filepath")):
         given = {"dataset": args[0], "path_or_file": None} | given
-    return (ZarrDatasetWrite if is_zarr else NetcdfDatasetWrite)(given).run(usual, given)
+    if not is_zarr:
+        return NetcdfDatasetWrite(given).run(usual, given)
+    return (ZarrOverwrite if given.get("mode") == "w" else ZarrDatasetWrite)(given).run(
+        usual, given
+    )
 
 
 def _zarr_write() -> ZarrDatasetWrite | None:

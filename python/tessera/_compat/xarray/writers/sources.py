@@ -1,8 +1,8 @@
 # SPDX-License-Identifier: Apache-2.0
 """Keeps track of the files that xarray's variables are still in, so that none is saved over.
 
-xarray empties the target before it reads the first variable, and offers a backend no hook between
-the two. So each write of a dataset begins with this check.
+Afterwards the variables would read the new data in place of their own. So each write of a dataset
+begins with this check.
 """
 
 import os
@@ -11,7 +11,7 @@ from collections.abc import Iterator, Sequence
 from typing import Any
 
 from tessera._compat.xarray.internals.layers import backend_of
-from tessera._graph.collections import ARRAYS, lazy_variables, variables_of
+from tessera._graph.collections import ARRAYS
 from tessera._graph.sources import Sources
 from tessera._util.locations import (
     arrays_around,
@@ -128,13 +128,3 @@ def check_sources(
                 f"{name}: the variable {key!r} has not yet been read from {place}. Call load() "
                 "first, or write to another path"
             )
-
-
-def may_read(datasets: Sequence[Any], path: str) -> bool:
-    """Whether a variable may come from the file, also through one of xarray's own lazy arrays."""
-    lazy = [x._data for one in datasets for x in lazy_variables(one)]
-    unloaded = (x for one in datasets for x in variables_of(one) if not x._in_memory)
-    sources = (x.encoding.get("source") for x in unloaded if x.chunks is None)
-    return Sources(lazy).may_include_path(path) or any(
-        isinstance(source, str) and os.path.realpath(source) == path for source in sources
-    )

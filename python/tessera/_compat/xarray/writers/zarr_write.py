@@ -1,9 +1,9 @@
 # SPDX-License-Identifier: Apache-2.0
 """The transaction of xarray's `to_zarr`.
 
-Each group gets a record before it changes. While xarray defines the variables, no element is written
-and an overwritten directory is only moved aside, so a refused call can be undone. A later failure is
-undone too if the call has only added to a group. Otherwise the record stays.
+Each group gets a record before it changes. While xarray defines the variables, no element is written,
+so a refused call can be undone. A later failure is undone too if the call has only added to a group.
+Otherwise the record stays. zarr_overwrite.py replaces a group.
 """
 
 from __future__ import annotations
@@ -18,7 +18,7 @@ from typing import TYPE_CHECKING, Any
 from tessera._compat.xarray.chunking.stores import with_storable_chunks
 from tessera._compat.xarray.writers.dataset_write import DatasetWrite, current
 from tessera._compat.xarray.writers.sources import check_sources
-from tessera._compat.xarray.writers.zarr_folders import Folder, wait_for_requests
+from tessera._compat.xarray.writers.zarr_folders import Folder
 from tessera._graph.writes import carrying
 from tessera._runtime import settings
 from tessera._util import scoped
@@ -26,6 +26,7 @@ from tessera._util.locations import store_locations
 from tessera._util.thresholds import threshold
 from tessera.array._base.records import objects_in
 from tessera.array._ops.io import unfinished
+from tessera.array._ops.io.replacing.replacement import wait_for_requests
 from tessera.array._ops.io.store import store as store_arrays
 from tessera.array._ops.io.unfinished import Box, Unfinished
 
@@ -113,6 +114,8 @@ class ZarrDatasetWrite(DatasetWrite):
         self._folder: Folder | None = None  # of the outermost group
         self._groups: list[_Group] = []
         self._records: dict[str, Unfinished] = {}  # by the paths of the groups
+        self._boxes: dict[str, Mapping[str, Box]] = {}  # that the call writes, likewise
+        self._has_later_writes = False
         self._loaded: list[tuple[Any, Any, Any]] = []  # sources, targets and regions that wait
         self._filled: set[str] | None = None  # the arrays whose elements may have changed
         self._consolidates = False
@@ -128,6 +131,9 @@ class ZarrDatasetWrite(DatasetWrite):
         given = given | {name: with_storable_chunks(data, given)}
         # zarr-python notices the records when it lists a group.
         warnings.filterwarnings("ignore", r"Object at \.tessera-unfinished is not recognized")
+        return self._call(writer, given)
+
+    def _call(self, writer: Callable[..., Any], given: dict[str, Any]) -> Any:
         with self._ending():
             if not settings.resumes_writes():
                 return writer(**given)
@@ -148,12 +154,12 @@ class ZarrDatasetWrite(DatasetWrite):
                 error.add_note(f"The store may be incomplete, since restoring it failed: {failure}")
             raise
         else:
-            self.commit()
+            self._end_records(is_complete=not self.is_deferred)
         finally:
             self._folder, self._groups, self._loaded, self.resumable = None, [], [], None
 
     def open_group(self, opener: Callable[..., Any], options: dict[str, Any]) -> Any:
-        """Let xarray open the outermost group, which it may have to create or to replace."""
+        """Let xarray open the outermost group, which it may have to create."""
         if self._folder is None and not self._groups:
             self._folder = Folder.of(options)
             if self._folder is not None and self._folder.prepare(options["mode"]):
@@ -185,6 +191,7 @@ class ZarrDatasetWrite(DatasetWrite):
             self._records[group.node.path] = Unfinished(objects, group.boxes)
         group.expect(() if self._groups else self._children)
         self._groups.append(group)
+        self._boxes[group.node.path] = group.boxes
         self._consolidates = store._consolidate_on_close
         if (record := self._records.get(group.node.path)) is not None:
             record.begin(group.boxes)
@@ -196,8 +203,6 @@ class ZarrDatasetWrite(DatasetWrite):
 
     def _begin_filling(self, targets: Sequence[Any]) -> None:
         self._filled = {*(self._filled or ()), *(target.path for target in targets)}
-        if self._folder is not None:
-            self._folder.remove_old()
 
     def _write_loaded(self) -> None:
         self._begin_filling([])
@@ -225,17 +230,14 @@ class ZarrDatasetWrite(DatasetWrite):
     def store(self, sources: Sequence[Any], targets: Sequence[Any], **options: Any) -> Any:
         with scoped.variable(current, None):  # the user's functions may write datasets too
             made = store_arrays(sources, targets, **options)
+        self._has_later_writes = self.is_deferred
         return carrying(made, self) if self.is_deferred else made
 
     def _undo(self) -> None:
         folder, groups, filled = self._folder, self._groups[::-1], self._filled
         try:
-            if folder is not None and folder.has_old:
-                self._records.clear()
-                folder.restore_old()
-                return
             # A new store keeps what has been computed, since there is no old data to return to.
-            if folder is not None and folder.is_new and (filled is not None or folder.lacks_old):
+            if folder is not None and folder.is_new and filled is not None:
                 return
             is_undone = all([group.shorten() for group in groups])
             if is_undone and not any(x.paths_of_overwritten() & (filled or set()) for x in groups):
@@ -271,8 +273,10 @@ class ZarrDatasetWrite(DatasetWrite):
             record.begin()
 
     def commit(self) -> None:
-        # A deferred call has not written its lazy variables, so it repairs no earlier write.
-        is_complete = not (self.is_deferred and self._groups)
+        self._end_records(is_complete=True)
+
+    def _end_records(self, *, is_complete: bool) -> None:
+        """A deferred call has not written its lazy variables, so it repairs no earlier write."""
         for record in self._records.values():
             if is_complete:
                 record.commit()

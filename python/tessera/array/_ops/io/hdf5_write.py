@@ -62,8 +62,8 @@ def _begin_draft(
         return None
     names = list(map(os.fsdecode, arrays))
     writing = draft.writing(keeps_contents=True, changes=names)
-    read = Sources(list(arrays.values()))
-    if name := drafts.begin(stack, writing, lambda: read.may_include_path(draft.path)):
+    draft.release()
+    if name := drafts.begin(stack, writing):
         draft.observe(UnfinishedFile(draft.path).observer(names))
     return name
 

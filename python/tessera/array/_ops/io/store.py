@@ -143,7 +143,8 @@ class ObjectWrite(Write):
 
         made = copy.copy(self)
         make = partial(Destination, lock=self.lock, given_lock=self.given_lock)
-        made.destinations = list(map(make, self.arrays, targets, self.regions))
+        placed = targets if self.transaction is None else self.transaction.placed(targets)
+        made.destinations = list(map(make, self.arrays, placed, self.regions))
         made._unrecorded, made._records = list(made.destinations), []
         return made
 

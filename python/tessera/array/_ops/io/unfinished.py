@@ -32,6 +32,15 @@ WHOLE = ""  # in place of the name of a variable: the array or the file itself
 # Hundreds of programs may write regions of one store, and must not all read each other's records.
 EXAMINED_MAX = 16
 
+running_ids: set[str] = set()  # of the records whose writes are running in this process
+
+
+def is_active(record: Record | None) -> bool:
+    """Whether the write of a record is known to be running."""
+    if record is None or record.get("owner") != owner():
+        return record is not None and is_running(record.get("owner"))
+    return record.get("id") in running_ids
+
 
 def _fields(box: Box) -> Record:
     return {"start": [one.start for one in box], "shape": [one.stop - one.start for one in box]}
@@ -103,13 +112,7 @@ class Unfinished(Transaction):
         with contextlib.suppress(PermissionError):  # the user may write only the arrays of a group
             self._put(owner=owner())
             self._is_open = True
-
-    def begin_removing(self, remove: Callable[[], None]) -> None:
-        """Begin the record on a full disk, where `remove` deletes the old data to make room."""
-        with contextlib.suppress(OSError):  # an empty file may still fit
-            self._objects.put(self.key, b"")
-        remove()
-        self.begin()
+            running_ids.add(self._id)
 
     def note_written(self, name: str, array: Any, region: Any) -> None:
         """Note that a variable of the group has been written from memory."""
@@ -134,6 +137,7 @@ class Unfinished(Transaction):
     def withdraw(self) -> None:
         """End a write that has left nothing incomplete."""
         was_open, self._is_open = self._is_open, False
+        running_ids.discard(self._id)
         try:
             if was_open:
                 self._objects.remove(self.key)
@@ -145,6 +149,7 @@ class Unfinished(Transaction):
     def abort(self) -> None:
         """End a write that has failed. Without its owner, a later write may remove the record."""
         was_open, self._is_open = self._is_open, False
+        running_ids.discard(self._id)
         with contextlib.suppress(Exception):  # the disk may be full, or the server gone
             if was_open and self._objects.get(self.key) is not None:
                 self._put()
@@ -164,7 +169,7 @@ class UnfinishedFile:
         folder, name = os.path.split(self._path)
         self._objects, self._key = Objects(folder), f".{name}{UNFINISHED}"
 
-    def _variables(self) -> set[str]:
+    def variables(self) -> set[str]:
         try:
             record = self._objects.record(self._key)
             return set() if record is None else set(record["variables"])
@@ -189,14 +194,14 @@ class UnfinishedFile:
 
     def add(self, variables: Collection[str]) -> set[str]:
         """Add the paths of variables to the record, and return those that it did not have."""
-        old = self._variables()
+        old = self.variables()
         if new := set(map(canonical_name, variables)) - old:
             self._replace(old | new)
         return new
 
     def remove(self, variables: Collection[str], *, but: Collection[str] = ()) -> None:
         """Note that some variables are complete. WHOLE stands for all."""
-        if old := self._variables():
+        if old := self.variables():
             done = old if WHOLE in variables else set(map(canonical_name, variables))
             self._replace(old - (done - set(map(canonical_name, but))))
 
@@ -215,7 +220,7 @@ class UnfinishedFile:
                 with contextlib.suppress(OSError):
                     os.unlink(self._path)
             if version_of(self._path) == before:
-                self._replace(self._variables() - added)
+                self._replace(self.variables() - added)
             raise
         self.remove(variables)
 
@@ -228,4 +233,4 @@ class UnfinishedFile:
             is_done = True
         finally:
             if is_done or is_intact():
-                self._replace(self._variables() - added)
+                self._replace(self.variables() - added)

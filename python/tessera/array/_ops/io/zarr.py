@@ -329,8 +329,8 @@ def _write_natively(x: Array, location: str, how: _Request, settings: dict[str, 
 
 
 def _replace(target: zarr_python.Target, return_stored: bool, x: Any) -> Any:
-    array = target.created(x, overwrite=True)
-    return zarr_python.fill(x, array, return_stored=return_stored)
+    array = target.replace(x)
+    return from_zarr(array, chunks=x.chunks) if return_stored else None
 
 
 def _append(target: zarr_python.Target, axis: int, return_stored: bool, x: Any) -> Any:

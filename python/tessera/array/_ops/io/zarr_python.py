@@ -4,6 +4,7 @@
 import contextlib
 import os
 from collections.abc import Iterator, Mapping, Sequence
+from importlib import import_module
 from typing import Any
 
 from tessera._graph.sources import Sources
@@ -14,6 +15,8 @@ from tessera._util.warnings import warn
 from tessera.array._base.chunks import listed_sizes, normalize_chunks
 from tessera.array._base.stored_grids import Grid, grid_of, units_of
 from tessera.array._ops.io.files import File, Stream, is_url, library, options_for_fsspec, text_of
+from tessera.array._ops.io.replacing.replacement import Replacement, settle
+from tessera.array._ops.io.replacing.sites import site_in_any_store, site_of
 from tessera.array._ops.io.store import store
 from tessera.array._ops.io.unfinished import Unfinished, recording, remove_beyond
 
@@ -228,7 +231,14 @@ class Target:
     def is_replaced(self, x: Any) -> bool:
         """Validate the settings of a new array, and return whether there is an old one."""
         _zarr().create_array({}, **_arguments(x, self.format_of_root() | self.settings))
+        if (site := site_of(*self._folder())) is not None:
+            settle(site, builds_on_it=False)
         return _exists(self.where, self.name)
+
+    def _folder(self) -> tuple[Any, str]:
+        make = import_module("zarr.storage._common").make_store_path
+        place = _zarr().core.sync.sync(make(self.where, path=self.name or ""))
+        return place.store, place.path
 
     def format_of_root(self) -> dict[str, Any]:
         """A new array takes the format of the group that it goes into."""
@@ -249,6 +259,19 @@ class Target:
             raise
         _warn_if_consolidated(made)
         return self._configured(made)
+
+    def replace(self, x: Any) -> Any:
+        """Write `x` in place of the array that exists, and return the new array."""
+        if (site := site_in_any_store(*self._folder())) is None:
+            fill(x, array := self.created(x, overwrite=True))
+            return array
+        replacement = Replacement.unique(site)
+        with replacement.staging() as stage:
+            given = _arguments(x, self.format_of_root() | self.settings)
+            fill(x, self._configured(_zarr().create_array(stage, **given)))
+            replacement.commit()
+        _warn_if_consolidated(array := open_array(self.where, self.name, "r+"))
+        return array
 
     def label(self, array: Any) -> None:
         """Add the attributes to an array that exists."""

@@ -15,9 +15,8 @@ from tessera._graph.writes import Write
 from tessera._runtime.read_logs import ReadLog
 from tessera._runtime.sessions import current
 from tessera._serialize.identity import combined_key
-from tessera._util.warnings import warn
 from tessera.array._base import encoded
-from tessera.array._base.records import DOCUMENTS, Objects
+from tessera.array._base.records import Objects
 from tessera.array._ops.creation.basic import zeros_like
 from tessera.array._ops.io.files import is_url
 from tessera.array._ops.io.unfinished import WHOLE, Unfinished
@@ -99,35 +98,7 @@ class ZarrWrite(Write):
             return None
         return Unfinished(Objects(self.place), {WHOLE: list(map(range, self.x.shape))})
 
-    def _lacks_room(self, read: Sources) -> bool:
-        """Whether the disk can hold the new array only in place of an old one that nothing reads."""
-        import shutil
-
-        if self._record() is None or not os.path.isdir(self.place):
-            return False
-        if (free := shutil.disk_usage(self.place).free) >= self.x.nbytes:
-            return False
-        old = sum(facts.size for facts in Objects(self.place).survey("").values())
-        return free < old and not read.may_include_path(self.place)
-
-    def _remove_old_chunks(self) -> None:
-        """The commit replaces the record together with the directory."""
-        warn(
-            f"to_zarr: there is no room for both versions of {self.place}, so the old one goes first"
-        )
-        folder, record = Objects(self.place), self._record()
-        assert record is not None
-
-        def remove() -> None:
-            for name in folder.names(""):
-                if not name.startswith(".") and name not in DOCUMENTS:
-                    folder.remove_member(name)
-
-        record.begin_removing(remove)
-        record.abort()
-
     def needs_staging(self, read: Sources) -> bool:
-        self._run.may_remove_old = self.options.mode == REPLACE and self._lacks_room(read)
         # A new array and a zip file replace the old one only at the commit.
         is_in_place = self.options.mode in (REGION, APPEND) and not self.is_zip
         if not is_in_place or not read.include_path(self.place):
@@ -208,10 +179,7 @@ class ZarrWrite(Write):
             self._run.has_turn = _turns.take(self.place, waits=False)
             if not self._run.has_turn:
                 return []  # commit() computes it
-        written = self._start(self.x, self.options)
-        if self._run.may_remove_old:
-            self._remove_old_chunks()
-        return [written]
+        return [self._start(self.x, self.options)]
 
     def commit(self) -> Any:
         if not hasattr(self._run, "storing"):

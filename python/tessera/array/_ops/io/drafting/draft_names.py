@@ -12,6 +12,8 @@ import re
 import time
 from typing import NamedTuple
 
+from tessera.array._base.records import UNFINISHED
+
 PATTERN = re.compile(r"\.([0-9a-f]{12})-([0-9a-f]{12})-(\d+)-(\d+)-[0-9a-f]{8}\.partial")
 IDLE_SECONDS_MAX = 24 * 3600  # of a draft whose process cannot be observed from here
 LISTING_SHARE = 0.01  # of the time, at most, is spent on listing a large directory again
@@ -61,6 +63,11 @@ def is_running(text: object) -> bool:
     return found is not None and found[1] == _system() and _start_of(int(found[2])) == int(found[3])
 
 
+def has_ended(text: str) -> bool:
+    """Whether a result of `owner` names a process of this host that no longer runs."""
+    return text.startswith(f"{_system()}-") and not is_running(text)
+
+
 def new_path(folder: str, target: str) -> str:
     """Return the path in `folder` of a new draft of the file `target`."""
     return os.path.join(folder, f".{_digest(target)}-{owner()}-{os.urandom(4).hex()}.partial")
@@ -94,4 +101,6 @@ def remove_abandoned(folder: str, target: str) -> None:
                 if match[1] == wanted and _is_abandoned(
                     path, match[2], *map(int, match.group(3, 4))
                 ):
+                    with contextlib.suppress(FileNotFoundError):  # the record of a held definition
+                        os.unlink(os.path.join(folder, f".{match[0]}{UNFINISHED}"))
                     os.unlink(path)

@@ -3,6 +3,9 @@
 
 The library writes a *draft* under a temporary name, which is published when the write succeeds.
 Writes of one file that overlap in a thread form one transaction, and other threads wait for its end.
+
+A deferred overwrite defines the file in one transaction and fills it in another. Meanwhile the
+definition is *held* under a second temporary name, which stands for the file, and the old file stays.
 """
 
 import contextlib
@@ -12,13 +15,13 @@ import tempfile
 import threading
 import weakref
 from collections.abc import Callable, Collection, Iterator
-from typing import Any, NamedTuple
+from typing import Any
 
 from tessera import _core
 from tessera._util.urls import split_url
-from tessera._util.warnings import warn
 from tessera.array._ops.io.drafting import draft_names
-from tessera.array._ops.io.drafting.working_copy import LockedError, NoRoomError, WorkingCopy
+from tessera.array._ops.io.drafting.working_copy import LockedError, WorkingCopy
+from tessera.array._ops.io.unfinished import WHOLE, UnfinishedFile
 
 _drafts: weakref.WeakValueDictionary[str, Draft] = weakref.WeakValueDictionary()
 _registering = threading.Lock()
@@ -26,21 +29,35 @@ _registering = threading.Lock()
 os.register_at_fork(after_in_child=_drafts.clear)
 
 
-class Size(NamedTuple):
-    """The size of what will be written, before any compression."""
+def _publish(name: str, path: str) -> None:
+    own = os.path.dirname(path)
+    if os.path.dirname(name) == own or os.path.exists(path):
+        _core.publish_file(os.fsencode(name), os.fsencode(path), False)
+        return
+    # The file was removed after its draft was placed in the temporary directory. A new file appears
+    # by a rename, which cannot cross file systems.
+    beside = draft_names.new_path(own, path)
+    try:
+        shutil.copyfile(name, beside)
+        _core.publish_file(os.fsencode(beside), os.fsencode(path), False)
+    finally:
+        with contextlib.suppress(FileNotFoundError):
+            os.unlink(beside)
 
-    bytes: int
-    is_compressed: bool = False
 
-
-UNKNOWN_SIZE = Size(0)
+def _remove_held(path: str, process: int) -> None:
+    if os.getpid() == process:
+        with contextlib.suppress(OSError):
+            UnfinishedFile(path).remove([WHOLE])
+            os.unlink(path)
 
 
 class Draft:
-    """The draft of the file `path`. It is called `name`, and exists only during a transaction."""
+    """The draft of the file `target`. It is called `name`, and exists only during a transaction."""
 
     def __init__(self, path: str, folder: str) -> None:
-        self.path, self.name = path, draft_names.new_path(folder, path)
+        self.target, self.name = path, draft_names.new_path(folder, path)
+        self.path = path  # where transactions publish: the target, or a held definition
         self.lock = threading.RLock()
         self._depth = 0
         self._copy: WorkingCopy | None = None
@@ -49,22 +66,39 @@ class Draft:
 
     def remove_abandoned(self) -> None:
         """Remove the drafts of the same file that killed processes have left."""
-        draft_names.remove_abandoned(os.path.dirname(self.name), self.path)
+        draft_names.remove_abandoned(os.path.dirname(self.name), self.target)
 
-    def _require_room(self, size: Size) -> None:
-        """Raise if the new contents would fit in place of the old ones, but not beside them."""
-        old = os.path.getsize(self.path)
-        needed = min(size.bytes, old) if size.is_compressed else size.bytes
-        beside, own = (shutil.disk_usage(os.path.dirname(x)).free for x in (self.name, self.path))
-        if beside < needed <= own + old:
-            raise NoRoomError(self.path)
+    @property
+    def is_held(self) -> bool:
+        return self.path != self.target
+
+    def _hold(self) -> None:
+        self.path = draft_names.new_path(os.path.dirname(self.name), self.target)
+        os.close(os.open(self.path, os.O_CREAT | os.O_EXCL, 0o600))
+        weakref.finalize(self, _remove_held, self.path, os.getpid())
+
+    def _drop_held(self) -> None:
+        held, self.path = self.path, self.target
+        _remove_held(held, os.getpid())
+
+    def release(self) -> None:
+        """Publish a held definition. Its record lists the variables that are still to be filled."""
+        if not self.is_held:  # a task of the transaction that has the lock may come here
+            return
+        with self.lock:
+            if self.is_held:
+                record, held = UnfinishedFile(self.target), UnfinishedFile(self.path)
+                record.add(unfilled := held.variables())
+                _publish(self.path, self.target)
+                record.remove([WHOLE], but=unfilled)
+                self._drop_held()
 
     def _remove(self) -> None:
         with contextlib.suppress(FileNotFoundError):
             os.truncate(self.name, 0)  # HDF5 does not close a file that it has failed to write
             os.unlink(self.name)
 
-    def _begin(self, keeps_contents: bool, merges: bool, size: Size) -> None:
+    def _begin(self, keeps_contents: bool, merges: bool) -> None:
         self._merges = merges
         self.remove_abandoned()
         self._remove()
@@ -72,8 +106,6 @@ class Draft:
             os.close(os.open(self.name, os.O_CREAT | os.O_EXCL, 0o600))
             if keeps_contents:
                 self._copy = WorkingCopy(self.path, self.name, may_be_sparse=merges)
-            else:
-                self._require_room(size)
 
     def _publish(self) -> None:
         if self._failure is not None:
@@ -85,19 +117,7 @@ class Draft:
             return
         if self._copy is not None:
             self._copy.check_original()
-        own = os.path.dirname(self.path)
-        if os.path.dirname(self.name) == own or os.path.exists(self.path):
-            _core.publish_file(os.fsencode(self.name), os.fsencode(self.path), False)
-            return
-        # The file was removed after its draft was placed in the temporary directory. A new file
-        # appears by a rename, which cannot cross file systems.
-        beside = draft_names.new_path(own, self.path)
-        try:
-            shutil.copyfile(self.name, beside)
-            _core.publish_file(os.fsencode(beside), os.fsencode(self.path), False)
-        finally:
-            with contextlib.suppress(FileNotFoundError):
-                os.unlink(beside)
+        _publish(self.name, self.path)
 
     def _end(self) -> None:
         with contextlib.suppress(OSError):  # the next write of the file removes it
@@ -117,32 +137,42 @@ class Draft:
         *,
         keeps_contents: bool,
         changes: Collection[str] | None = None,
-        size: Size = UNKNOWN_SIZE,
+        only_defines: bool = False,
     ) -> Iterator[str]:
         """Take part in a transaction, and yield the path to write.
 
         With `keeps_contents` the draft starts as a copy of the file. If `changes` then names the
-        variables that may be written, only what has changed is published, and in place.
+        variables that may be written, only what has changed is published, and in place. A
+        transaction that `only_defines` variables replaces no file.
         """
         with self.lock:
+            is_outermost, was_held = self._depth == 0, self.is_held
             self._depth += 1
             try:
-                if self._depth == 1:
-                    self._begin(keeps_contents, changes is not None, size)
+                if is_outermost:
+                    replaces = not keeps_contents and os.path.exists(self.target)
+                    if only_defines and replaces and not was_held:
+                        self._hold()
+                    self._begin(keeps_contents, changes is not None)
                 if self._copy is not None:
                     self._copy.include(changes)
                 yield self.name
-                if self._depth == 1:
+                if is_outermost:
                     self._publish()
             except BaseException as error:
-                if isinstance(error, OSError) and error.filename == self.name:
-                    error.filename = self.path
+                if isinstance(error, OSError) and error.filename in (self.name, self.path):
+                    error.filename = self.target
                 self._failure = error
                 raise
             finally:
                 self._depth -= 1
-                if self._depth == 0:
+                if is_outermost:
+                    has_failed = self._failure is not None
                     self._end()
+                    if has_failed and self.is_held and not was_held:
+                        self._drop_held()
+            if is_outermost and not only_defines:
+                self.release()
 
 
 def _folder_for(path: str, size: int) -> str | None:
@@ -179,9 +209,7 @@ def draft_of(target: Any, size: int) -> Draft | None:
 
 
 def begin(
-    stack: contextlib.ExitStack,
-    transaction: contextlib.AbstractContextManager[str],
-    reads_target: Callable[[], bool],
+    stack: contextlib.ExitStack, transaction: contextlib.AbstractContextManager[str]
 ) -> str | None:
     """Enter a transaction and return the draft's path, or None if the file is to be written in place.
 
@@ -190,13 +218,4 @@ def begin(
     try:
         return stack.enter_context(transaction)
     except LockedError:
-        return None
-    except NoRoomError as error:
-        if reads_target():
-            error.add_note("It cannot be written in place, because the computation may read it.")
-            raise
-        warn(
-            f"there is no room for a temporary copy of {error.filename}, so it is written in place "
-            "and will be damaged if the write fails"
-        )
         return None

@@ -1,0 +1,190 @@
+# SPDX-License-Identifier: Apache-2.0
+"""xarray's `to_zarr(mode="w")` over a group that has contents.
+
+xarray writes a new dataset to a stage, which then replaces the contents. With `compute=False`, other
+programs may go on to fill regions of the store, so the definition must be there when the call
+returns. The old contents then wait in the stage. A compute of the result puts them back, fills the
+new variables in the stage, and commits again. They are removed when the result is dropped, or when
+another write builds on the definition; a compute then fills the variables in place.
+"""
+
+import asyncio
+import atexit
+import contextlib
+import inspect
+import os
+import threading
+import weakref
+from collections.abc import Callable, Iterator, Mapping, Sequence
+from importlib import import_module
+from typing import Any
+
+from tessera._compat.xarray.writers.dataset_write import current
+from tessera._compat.xarray.writers.zarr_folders import folder_in_store
+from tessera._compat.xarray.writers.zarr_write import ZarrDatasetWrite
+from tessera._runtime import settings
+from tessera._util import scoped
+from tessera.array._base.records import objects_in
+from tessera.array._ops.io.replacing.replacement import DEFINED, STAGE, Replacement, settle
+from tessera.array._ops.io.replacing.sites import Site, site_in_any_store
+from tessera.array._ops.io.unfinished import Unfinished
+
+RESUMABLE = "resumable"  # the name of the stage in which a later run finds the chunks of this one
+
+
+def _occupied_site(given: Mapping[str, Any]) -> Site | None:
+    """Return the site of the group, if there is anything to lose and the store can have a stage."""
+    if (found := folder_in_store(given)) is None:
+        return None
+    if (site := site_in_any_store(*found)) is None or not site.objects.names(""):
+        return None
+    return site
+
+
+def _drop_old_contents(replacement: Replacement, process: int) -> None:
+    if os.getpid() != process:
+        return
+    try:
+        asyncio.get_running_loop()
+    except RuntimeError:
+        replacement.clean_up()
+    else:  # the garbage collector has interrupted the loop that may have to make the requests
+        threading.Thread(target=replacement.clean_up, daemon=False).start()
+
+
+class ZarrOverwrite(ZarrDatasetWrite):
+    """A call with the mode "w". Without old contents, it is an ordinary write."""
+
+    _site: Site  # of a group that has old contents
+    _was_staged = False  # the targets of a deferred call were made in the stage
+    _replacement: Replacement | None = None  # of a deferred call, until it is committed for good
+    _is_taken_back = False  # the old contents are in place again
+    _is_spent = False  # an exchange has failed, so it is not known what the stage has
+    _fills_stage = False  # the targets of the next compute are in the stage
+
+    def _call(self, writer: Callable[..., Any], given: dict[str, Any]) -> Any:
+        if (site := _occupied_site(given)) is None:
+            return super()._call(writer, given)
+        settle(site, builds_on_it=False)
+        self._site = site
+        if settings.resumes_writes():
+            return self._call_resumably(writer, given)
+        replacement = Replacement.unique(site, DEFINED if self.is_deferred else STAGE)
+        with replacement.staging() as stage:
+            place = {"store": stage, "storage_options": None}
+            made = self._write_stage(writer, given, place, replacement)
+            if not self._has_later_writes:
+                replacement.commit()
+                return made if self.is_deferred else self._opened(given)
+            replacement.commit_for_now()
+        self._replacement, self._was_staged = replacement, True
+        self._move_records()
+        # zarr-python stops its event loop at the exit, in a handler that runs after this one.
+        atexit.register(weakref.finalize(self, _drop_old_contents, replacement, os.getpid()))
+        return made
+
+    def _call_resumably(self, writer: Callable[..., Any], given: dict[str, Any]) -> Any:
+        from tessera._compat.xarray.resume.call import Call
+
+        call = Call(writer, inspect.signature(writer).bind(**given))
+        if not call.starts_again():
+            return super()._call(writer, given)
+        replacement = Replacement(self._site, RESUMABLE)
+        replacement.begin()
+        place = {"store": f"{call.location}/{replacement.folder}"}
+        if not self.is_deferred:
+            self._write_stage(writer, given, place, replacement)
+            replacement.commit()
+            return self._opened(given)
+        # The engine's deferred writes keep their addresses, so the stage only tries the call.
+        self._write_stage(writer, given, place, replacement)
+        self._site.remove_tree(replacement.folder)
+        replacement.consolidated_format = None
+        replacement.commit()
+        return super()._call(writer, given)
+
+    def _write_stage(
+        self,
+        writer: Callable[..., Any],
+        given: dict[str, Any],
+        place: dict[str, Any],
+        replacement: Replacement,
+    ) -> Any:
+        """Make the call with the stage as the root of its store."""
+        site = self._site
+        changes = place | ({"group": None, "consolidated": False} if site.path else {})
+        made = super()._call(writer, given | changes)
+        can_consolidate = getattr(site.store, "supports_consolidated_metadata", True)
+        if site.path and given.get("consolidated") is not False and can_consolidate:
+            replacement.consolidated_format = self._format_in(replacement)
+        return made
+
+    def _format_in(self, replacement: Replacement) -> int:
+        """Return the format of the new group, and create the groups above it that are missing."""
+        version = 2 if self._site.objects.get(f"{replacement.folder}/.zgroup") else 3
+        parent = self._site.path.rpartition("/")[0]
+        import_module("zarr").open_group(
+            self._site.store, path=parent, mode="a", zarr_format=version, use_consolidated=False
+        )
+        return version
+
+    def _opened(self, given: Mapping[str, Any]) -> Any:
+        """Return xarray's result for the group in its final place."""
+        opener = import_module("xarray.backends").ZarrStore.open_group
+        with scoped.variable(current, None):
+            site = self._site
+            return opener(site.store, "r+", site.path or None, zarr_format=given.get("zarr_format"))
+
+    def _final_path(self, staged: str) -> str:
+        return f"{self._site.path}/{staged}".strip("/")
+
+    def _move_records(self) -> None:
+        """Prepare the records for filling the variables in place."""
+        store, paths = self._site.store, {self._final_path(x): x for x in self._boxes}
+        self._records = {
+            path: Unfinished(objects, self._boxes[staged])
+            for path, staged in paths.items()
+            if (objects := objects_in(store, path)) is not None
+        }
+
+    def _in_final_place(self, target: Any) -> Any:
+        old = target._async_array
+        place = type(old.store_path)(self._site.store, self._final_path(target.path))
+        return type(target)(type(old)(old.metadata, place, old.config))
+
+    def _has_old_contents(self) -> bool:
+        replacement = self._replacement
+        return replacement is not None and (self._is_taken_back or replacement.has_claim())
+
+    def placed(self, targets: Sequence[Any]) -> Sequence[Any]:
+        if not self._was_staged:
+            return targets
+        self._fills_stage = self._has_old_contents()
+        return targets if self._fills_stage else list(map(self._in_final_place, targets))
+
+    @contextlib.contextmanager
+    def _exchanging(self) -> Iterator[None]:
+        self._is_spent = True
+        yield
+        self._is_spent = False
+
+    def begin(self) -> None:
+        if self._is_spent:
+            raise OSError(
+                f"to_zarr: an earlier compute has failed to replace {self._site.objects.root}; "
+                "call to_zarr again"
+            )
+        if self._replacement is None or not (self._fills_stage or self._has_old_contents()):
+            super().begin()
+        elif not self._is_taken_back:
+            with self._exchanging():
+                self._replacement.take_back()
+            self._is_taken_back = True
+
+    def commit(self) -> None:
+        if self._replacement is None or not self._is_taken_back:
+            super().commit()
+            return
+        with self._exchanging():
+            self._replacement.commit()
+        self._replacement, self._is_taken_back, self._fills_stage = None, False, False
