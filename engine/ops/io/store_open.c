@@ -9,6 +9,7 @@
 #include "engine/base/log.h"
 #include "engine/base/text.h"
 #include "engine/ops/io/store.h"
+#include "engine/storage/backend/zip.h"
 #include "engine/storage/dataset.h"
 #include "engine/storage/netcdf/cf.h"
 #include "engine/storage/table/references.h"
@@ -112,6 +113,12 @@ read_stored(tess_session *session, const tess_dataset *dataset, struct tsi_entry
     }
     if (entry->has_table) {
         return tsi_store_read_table(session, &entry->layout, &entry->table, chunks);
+    }
+    // Tasks read an uncompressed member of an NPZ file like any flat file, so they cannot check it.
+    if (entry->is_flat && dataset->location.backend == TSI_BACKEND_ZIP &&
+        tsi_zip_check_member(&dataset->location, entry->layout.name, &error) != TESS_OK) {
+        tsi_error_prefix(&error, "%s", dataset->path);
+        return tsi_store_fail(session, error.status, &error);
     }
     if (!entry->is_flat && note_records(session, dataset, entry, &error) != TESS_OK) {
         return tsi_store_fail(session, error.status, &error);

@@ -21,6 +21,7 @@ struct tsi_zip_member {
     uint32_t crc;
     uint16_t method;
     bool is_encrypted;
+    _Atomic bool is_sound; // its checksum has been found right
 };
 
 struct tsi_zip {
@@ -50,6 +51,15 @@ void tsi_zip_folder(const struct tsi_zip *zip, char folder[TSI_PATH_MAX]);
 // Where the member's bytes begin. Refuses other methods than the two.
 tess_status tsi_zip_locate(const struct tsi_disk_file *file, const struct tsi_zip_member *member,
                            int64_t *offset, struct tsi_error *error);
+
+// Reads the first `bytes` of a member, without checking them.
+tess_status tsi_zip_peek(const struct tsi_disk_file *file, const struct tsi_zip_member *member,
+                         size_t bytes, unsigned char *out, struct tsi_error *error);
+
+// Reads all of the member `name` to check it, unless this process has done so. Any range of a
+// member needs that, since there is only one checksum.
+tess_status tsi_zip_check_member(const struct tsi_location *location, const char *name,
+                                 struct tsi_error *error);
 
 // A member whose name is damaged in the table seems to be missing. This holds the table against
 // the members' own headers, once, unless they are so many that it would take long.

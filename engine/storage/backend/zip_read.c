@@ -2,7 +2,7 @@
 //
 // The read-only backend whose objects are the members of a zip file. A compressed member is
 // inflated as a stream up to the end of the requested range, so any range takes a fixed amount of
-// memory.
+// memory. A member is checked as a whole before the first range of it is used.
 
 #include <string.h>
 #include <zlib.h>
@@ -57,38 +57,107 @@ inflate_next(struct inflating *inflating, uint64_t bytes, unsigned char *out,
 }
 
 static tess_status
-inflate_range(struct inflating *inflating, int64_t offset, struct tsi_get *get,
-              struct tsi_error *error)
+begin_inflating(struct inflating *inflating, struct tsi_error *error)
 {
-    tess_status status = tsi_library_load(&zlib_library, error);
+    const tess_status status = tsi_library_load(&zlib_library, error);
+    if (status == TESS_OK && zlib.inflateInit2_(&inflating->stream, -MAX_WBITS, ZLIB_VERSION,
+                                                sizeof(z_stream)) != Z_OK) {
+        return tsi_error_set(error, TESS_ENOMEM, "no memory to inflate %s",
+                             inflating->member->name);
+    }
+    return status;
+}
+
+static tess_status
+read_range(const struct tsi_disk_file *file, const struct tsi_zip_member *member, int64_t start,
+           int64_t offset, size_t bytes, unsigned char *out, struct tsi_error *error)
+{
+    if (member->method == TSI_ZIP_STORED) {
+        return tsi_disk_read(file, start + offset, bytes, out, error);
+    }
+    struct inflating inflating = {.file = file, .member = member, .start = start};
+    tess_status status = begin_inflating(&inflating, error);
+    if (status == TESS_OK) {
+        status = inflate_next(&inflating, (uint64_t)offset, NULL, error);
+        status = status == TESS_OK ? inflate_next(&inflating, bytes, out, error) : status;
+        zlib.inflateEnd(&inflating.stream);
+    }
+    return status;
+}
+
+static tess_status
+sum_member(const struct tsi_disk_file *file, const struct tsi_zip_member *member, int64_t start,
+           uint32_t *crc, struct tsi_error *error)
+{
+    const bool inflates = member->method != TSI_ZIP_STORED;
+    struct inflating inflating = {.file = file, .member = member, .start = start};
+    unsigned char piece[BUFFER_BYTES];
+    tess_status status = inflates ? begin_inflating(&inflating, error) : TESS_OK;
     if (status != TESS_OK) {
         return status;
     }
-    if (zlib.inflateInit2_(&inflating->stream, -MAX_WBITS, ZLIB_VERSION, sizeof(z_stream)) !=
-        Z_OK) {
-        return tsi_error_set(error, TESS_ENOMEM, "no memory to inflate %s", get->key);
+    for (uint64_t at = 0; at < member->bytes && status == TESS_OK; at += sizeof piece) {
+        const size_t bytes = member->bytes - at < sizeof piece ? member->bytes - at : sizeof piece;
+        status = inflates ? inflate_next(&inflating, bytes, piece, error)
+                          : tsi_disk_read(file, start + (int64_t)at, bytes, piece, error);
+        status = status == TESS_OK ? tsi_codec_crc32((struct tsi_span){piece, bytes}, crc, error)
+                                   : status;
     }
-    status = inflate_next(inflating, (uint64_t)offset, NULL, error);
-    status = status == TESS_OK ? inflate_next(inflating, get->bytes, get->into, error) : status;
-    zlib.inflateEnd(&inflating->stream);
+    if (inflates) {
+        zlib.inflateEnd(&inflating.stream);
+    }
     return status;
 }
 
 static tess_status
-check_sum(const struct tsi_zip_member *member, const struct tsi_get *get, struct tsi_error *error)
+compare_sum(const struct tsi_zip_member *member, uint32_t crc, struct tsi_error *error)
 {
+    return crc == member->crc ? TESS_OK
+                              : tsi_error_set(error, TESS_EFORMAT,
+                                              "%s: damaged: its checksum is wrong", member->name);
+}
+
+static tess_status
+check_once(struct tsi_zip *zip, const struct tsi_disk_file *file,
+           const struct tsi_zip_member *member, struct tsi_error *error)
+{
+    int64_t start = 0;
     uint32_t crc = 0;
-    const tess_status status =
-        tsi_codec_crc32((struct tsi_span){get->into, get->bytes}, &crc, error);
-    if (status == TESS_OK && crc != member->crc) {
-        return tsi_error_set(error, TESS_EFORMAT, "%s: damaged: its checksum is wrong",
-                             member->name);
+    if (member->is_sound) {
+        return TESS_OK;
+    }
+    tess_status status = tsi_zip_locate(file, member, &start, error);
+    status = status == TESS_OK ? sum_member(file, member, start, &crc, error) : status;
+    status = status == TESS_OK ? compare_sum(member, crc, error) : status;
+    if (status == TESS_OK) {
+        zip->members.items[member - zip->members.items].is_sound = true;
     }
     return status;
 }
 
+tess_status
+tsi_zip_check_member(const struct tsi_location *location, const char *name, struct tsi_error *error)
+{
+    struct tsi_objects objects = {.location = location, .prefix = ""};
+    tess_status status = tsi_objects_open(&objects, error);
+    const struct tsi_zip_member *member =
+        status == TESS_OK ? tsi_zip_find(objects.zip, name) : NULL;
+    status = member != NULL ? check_once(objects.zip, &objects.root, member, error) : status;
+    tsi_objects_close(&objects);
+    return status;
+}
+
+tess_status
+tsi_zip_peek(const struct tsi_disk_file *file, const struct tsi_zip_member *member, size_t bytes,
+             unsigned char *out, struct tsi_error *error)
+{
+    int64_t start = 0;
+    const tess_status status = tsi_zip_locate(file, member, &start, error);
+    return status == TESS_OK ? read_range(file, member, start, 0, bytes, out, error) : status;
+}
+
 static tess_status
-get_member(const struct tsi_zip *zip, const struct tsi_disk_file *file, const char *name,
+get_member(struct tsi_zip *zip, const struct tsi_disk_file *file, const char *name,
            struct tsi_get *get, struct tsi_error *error)
 {
     const struct tsi_zip_member *member = tsi_zip_find(zip, name);
@@ -98,15 +167,17 @@ get_member(const struct tsi_zip *zip, const struct tsi_disk_file *file, const ch
     }
     int64_t start = 0;
     int64_t offset = 0;
+    uint32_t crc = 0;
     tess_status status = tsi_zip_locate(file, member, &start, error);
     status = status == TESS_OK ? tsi_backend_fit(get, member->bytes, &offset, error) : status;
-    if (status == TESS_OK && member->method == TSI_ZIP_STORED) {
-        status = tsi_disk_read(file, start + offset, get->bytes, get->into, error);
-    } else if (status == TESS_OK) {
-        struct inflating inflating = {.file = file, .member = member, .start = start};
-        status = inflate_range(&inflating, offset, get, error);
+    status = status == TESS_OK
+                 ? read_range(file, member, start, offset, get->bytes, get->into, error)
+                 : status;
+    if (status != TESS_OK || get->is_range) {
+        return status == TESS_OK ? check_once(zip, file, member, error) : status;
     }
-    return status == TESS_OK && !get->is_range ? check_sum(member, get, error) : status;
+    status = tsi_codec_crc32((struct tsi_span){get->into, get->bytes}, &crc, error);
+    return status == TESS_OK ? compare_sum(member, crc, error) : status;
 }
 
 static tess_status

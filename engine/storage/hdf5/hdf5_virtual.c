@@ -1,8 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 //
 // HDF5 reads the fill value for a source of a virtual dataset that it cannot open, whatever the
-// reason. That is its documented meaning for a missing source. A source that is there, but is
-// locked, damaged or too new, is an error here. So are sources that lead in a circle, which the
+// reason. A source that is missing, locked, damaged or too new is an error here.
+// So are sources that lead in a circle, which the
 // library follows until its stack overflows.
 
 #include <fcntl.h>
@@ -16,6 +16,26 @@
 #include "engine/storage/hdf5/hdf5_driver.h"
 
 #define DEPTH_MAX 8
+
+// HDF5 also looks in the directories of this variable, in which ${ORIGIN} is that of `home`.
+static bool
+find_by_prefix(const char *home, const char *name, char found[TSI_PATH_MAX])
+{
+    static const char origin[] = "${ORIGIN}";
+    const char *slash = strrchr(home, '/');
+    const char *list = getenv("HDF5_VDS_PREFIX");
+    for (int length = 0; list != NULL && *list != '\0'; list += length + (list[length] == ':')) {
+        const bool is_relative = slash != NULL && strncmp(list, origin, strlen(origin)) == 0;
+        list += is_relative ? strlen(origin) : 0;
+        length = (int)strcspn(list, ":");
+        if (snprintf(found, TSI_PATH_MAX, "%.*s%.*s/%s", is_relative ? (int)(slash + 1 - home) : 0,
+                     home, length, list, name) < TSI_PATH_MAX &&
+            tsi_shared_fs_exists(AT_FDCWD, found)) {
+            return true;
+        }
+    }
+    return false;
+}
 
 // Looks for `name` where HDF5 does: as it is, beside the virtual file, and beside what that is a
 // link to.
@@ -33,7 +53,21 @@ find_source(const char *home, const char *name, char found[TSI_PATH_MAX])
             return true;
         }
     }
-    return false;
+    return find_by_prefix(home, last, found);
+}
+
+// Replaces "%%" by "%". Returns false for a name with "%b", which stands for as many sources as
+// there are.
+static bool
+unescape(char *name)
+{
+    for (char *sign = name; (sign = strchr(sign, '%')) != NULL; sign++) {
+        if (sign[1] != '%') {
+            return false;
+        }
+        memmove(sign, sign + 1, strlen(sign));
+    }
+    return true;
 }
 
 static tess_status check_mappings(hid_t dataset, const char *home, const struct tsi_part *part,
@@ -45,11 +79,10 @@ check_source(hid_t file, const char *path, const char *name, int depth, struct t
 {
     const bool is_there = file < 0 || tsi_hdf5.H5Lexists(file, name, H5P_DEFAULT) > 0;
     const hid_t dataset = file >= 0 && is_there ? tsi_hdf5.H5Dopen2(file, name, H5P_DEFAULT) : -1;
-    tess_status status = TESS_OK;
-    if (is_there) {
-        status = dataset < 0 ? tsi_hdf5_fail(error)
-                             : check_mappings(dataset, path, NULL, depth + 1, error);
-    }
+    const tess_status status =
+        !is_there     ? tsi_error_set(error, TESS_EFORMAT, "it has no dataset '%s'", name)
+        : dataset < 0 ? tsi_hdf5_fail(error)
+                      : check_mappings(dataset, path, NULL, depth + 1, error);
     if (status != TESS_OK && depth == 0) {
         tsi_error_prefix(error, "its source %s", path);
     }
@@ -100,10 +133,15 @@ check_mappings(hid_t dataset, const char *home, const struct tsi_part *part, int
         }
         tsi_hdf5.H5Pget_virtual_filename(creation, i, file, sizeof file - 1);
         tsi_hdf5.H5Pget_virtual_dsetname(creation, i, name, sizeof name - 1);
+        if (!unescape(file) || !unescape(name)) {
+            continue;
+        }
         if (strcmp(file, ".") == 0) {
             status = check_source(tsi_hdf5.H5Iget_file_id(dataset), home, name, depth, error);
         } else if (find_source(home, file, path)) {
             status = check_source(tsi_hdf5_driver_open_other(path), path, name, depth, error);
+        } else {
+            status = tsi_error_set(error, TESS_EIO, "its source %s is missing", file);
         }
     }
     tsi_hdf5_drop(creation);

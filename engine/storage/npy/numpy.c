@@ -68,16 +68,16 @@ static tess_status
 describe_member(const struct tsi_objects *objects, const struct tsi_zip_member *member,
                 struct tsi_entry *entry, struct tsi_error *error)
 {
-    struct tsi_get get = {.key = member->name,
-                          .is_range = member->bytes > HEADER_BYTES_MAX,
-                          .bytes =
-                              member->bytes < HEADER_BYTES_MAX ? member->bytes : HEADER_BYTES_MAX};
+    const size_t bytes = member->bytes < HEADER_BYTES_MAX ? member->bytes : HEADER_BYTES_MAX;
+    unsigned char *start = tsi_alloc(bytes + 1);
+    if (start == NULL) {
+        return tsi_entry_no_memory(error);
+    }
     struct tsi_npy_header header;
     int64_t offset = 0;
     tess_status status = tsi_zip_locate(&objects->root, member, &offset, error);
-    status = status == TESS_OK ? tsi_objects_get(objects, &get, 1, error) : status;
-    if (status == TESS_OK &&
-        tsi_npy_parse(get.into, get.bytes, &header, &entry->refusal) == TESS_OK) {
+    status = status == TESS_OK ? tsi_zip_peek(&objects->root, member, bytes, start, error) : status;
+    if (status == TESS_OK && tsi_npy_parse(start, bytes, &header, &entry->refusal) == TESS_OK) {
         entry->told.dtype = header.dtype;
         entry->told.shape = header.shape;
         if (member->method == TSI_ZIP_STORED) {
@@ -88,7 +88,7 @@ describe_member(const struct tsi_objects *objects, const struct tsi_zip_member *
             set_one_chunk(entry, &header);
         }
     }
-    tsi_free(get.into);
+    tsi_free(start);
     return status;
 }
 

@@ -322,7 +322,9 @@ def test_sources_of_virtual_datasets_are_found_as_by_h5py(tmp_path):
     (tmp_path / "part.h5").symlink_to("cache/1")
     (tmp_path / "all.h5").symlink_to("cache/2")
     x, part = da.from_hdf5(tmp_path / "all.h5", "v"), da.from_hdf5(tmp_path / "all.h5", "link", 2)
-    same(x + part, np.stack([A, -A, 0 * A + 7]) + A)
+    same(x[:2] + part, np.stack([A, -A]) + A)
+    with pytest.raises(OSError, match=r"its source none\.h5 is missing"):
+        x.compute()
     with h5py.File(tmp_path / "part.h5", "r+"):
         assert da.from_hdf5(tmp_path / "all.h5", "long")[1, :3].compute().tolist() == [0, 0, 0]
         with pytest.raises(ValueError, match=r"source.*part"):
