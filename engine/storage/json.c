@@ -11,6 +11,7 @@
 #include <math.h>
 #include <stdlib.h>
 #include <string.h>
+#include <strings.h>
 
 #include "engine/base/dtype.h"
 #include "engine/base/memory.h"
@@ -195,7 +196,8 @@ tsi_json_unknown(json_t *object, const char *known)
     for (void *at = json_object_iter(object); at != NULL; at = json_object_iter_next(object, at)) {
         const char *key = json_object_iter_key(at);
         const json_t *need = json_object_get(json_object_iter_value(at), "must_understand");
-        if (key[0] != '_' && !json_is_false(need) && !is_among(key, known)) {
+        const bool is_of_netcdf = strncasecmp(key, "_nczarr", strlen("_nczarr")) == 0;
+        if (!is_of_netcdf && !json_is_false(need) && !is_among(key, known)) {
             return key;
         }
     }

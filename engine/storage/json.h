@@ -24,8 +24,8 @@ const char *tsi_json_print(struct tsi_arena *arena, const json_t *value);
 // The string `key` of an object; "" if there is none.
 const char *tsi_json_text(const json_t *object, const char *key);
 
-// The first key of `object` that is none of the words in `known`; NULL if there is none. Keys that
-// begin with '_', and objects that say that they need not be understood, do not count.
+// The first key of `object` that is none of the words in `known`; NULL if there is none. NetCDF's
+// own keys, and objects that say that they need not be understood, do not count.
 const char *tsi_json_unknown(json_t *object, const char *known);
 
 // Whether it is a string that does not stand for a number that jansson cannot hold.

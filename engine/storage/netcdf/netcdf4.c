@@ -216,7 +216,7 @@ tsi_netcdf4_set_axis(struct tsi_netcdf4 *schema, int axis, struct tsi_netcdf4_di
     }
     variable->dimensions[axis] = index;
     dimension->is_unlimited |= wanted.is_unlimited;
-    if (variable->chunk.ndim == 1 && strcmp(variable->object.name, dimension->name) == 0) {
+    if (axis == 0 && strcmp(variable->object.name, dimension->name) == 0) {
         dimension->coordinate = (int)schema->variables.count - 1;
     }
     return TESS_OK;

@@ -277,31 +277,44 @@ reference_to(struct creation *creation, hid_t dataset)
     return reference;
 }
 
+// A scale cannot have scales of its own, so only these numbers name its further dimensions.
+static void
+number_dimensions(struct creation *creation, hid_t dataset,
+                  const struct tsi_netcdf4_variable *variable)
+{
+    int ids[TESS_NDIM_MAX];
+    for (int a = 0; a < variable->chunk.ndim; a++) {
+        ids[a] = creation->scales[merged_dimension(creation->schema, variable->dimensions[a])].id;
+    }
+    tsi_netcdf4_put(dataset, "_Netcdf4Coordinates", *tsi_hdf5.H5T_NATIVE_INT_g,
+                    (size_t)variable->chunk.ndim, ids, &creation->error);
+}
+
 static void
 attach_scales(struct creation *creation, hid_t dataset, const struct tsi_netcdf4_variable *variable)
 {
     const int ndim = variable->chunk.ndim;
-    if (ndim == 0 || creation->scales[variable->dimensions[0]].dataset == dataset) {
+    const bool is_scale = ndim > 0 && creation->scales[variable->dimensions[0]].dataset == dataset;
+    if (ndim > (is_scale ? 1 : 0)) {
+        number_dimensions(creation, dataset, variable);
+    }
+    if (ndim == 0 || is_scale) {
         return;
     }
     hobj_ref_t references[TESS_NDIM_MAX];
     hvl_t lists[TESS_NDIM_MAX];
-    int ids[TESS_NDIM_MAX];
     for (int a = 0; a < ndim; a++) {
         struct scale *scale =
             &creation->scales[merged_dimension(creation->schema, variable->dimensions[a])];
         const struct user user = {reference_to(creation, dataset), a};
         references[a] = reference_to(creation, scale->dataset);
         lists[a] = (hvl_t){1, &references[a]};
-        ids[a] = scale->id;
         if (!tsi_vec_push(&scale->users, user)) {
             tsi_entry_no_memory(&creation->error);
         }
     }
     const hid_t type = tsi_hdf5.H5Tvlen_create(*tsi_hdf5.H5T_STD_REF_OBJ_g);
     tsi_netcdf4_put(dataset, "DIMENSION_LIST", type, (size_t)ndim, lists, &creation->error);
-    tsi_netcdf4_put(dataset, "_Netcdf4Coordinates", *tsi_hdf5.H5T_NATIVE_INT_g, (size_t)ndim, ids,
-                    &creation->error);
     tsi_hdf5_drop(type);
 }
 

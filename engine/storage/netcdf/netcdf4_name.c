@@ -72,6 +72,11 @@ tsi_netcdf4_normalize(char out[TSI_PATH_MAX], const char *name, struct tsi_error
 bool
 tsi_netcdf4_is_virtual_attribute(const char *name)
 {
-    return strcmp(name, "_Format") == 0 || strcmp(name, "_IsNetcdf4") == 0 ||
-           strcmp(name, "_SuperblockVersion") == 0;
+    static const char *const names[] = {"_Format", "_IsNetcdf4",        "_SuperblockVersion",
+                                        "_Codecs", "_ARRAY_DIMENSIONS", "_nczarr_attr"};
+    bool is = false;
+    for (size_t i = 0; i < sizeof names / sizeof *names && !is; i++) {
+        is = strcmp(name, names[i]) == 0;
+    }
+    return is;
 }

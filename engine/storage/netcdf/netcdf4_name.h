@@ -13,7 +13,7 @@
 // Fails with TESS_EINVAL unless NetCDF allows the name.
 tess_status tsi_netcdf4_check_name(const char *name, struct tsi_error *error);
 
-// Whether the NetCDF library computes an attribute of this name, and refuses to store one.
+// Whether the NetCDF library computes or hides an attribute of this name, and refuses to store one.
 bool tsi_netcdf4_is_virtual_attribute(const char *name);
 
 // Writes a name or a path in Unicode's normalization form C. Fails with TESS_EINVAL if it is too

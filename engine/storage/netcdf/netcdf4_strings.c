@@ -63,12 +63,6 @@ add_character_axis(struct tsi_netcdf4 *schema, tess_strings *strings, struct tsi
             strings->width = length > strings->width ? length : strings->width;
         }
     }
-    // With a second axis, it is no longer the scale of its dimension.
-    struct tsi_netcdf4_dimension *first =
-        axis == 1 ? &schema->dimensions.items[variable->dimensions[0]] : NULL;
-    if (first != NULL && first->coordinate == (int)schema->variables.count - 1) {
-        first->coordinate = -1;
-    }
     char name[TSI_NETCDF4_NAME_MAX];
     snprintf(name, sizeof name, "string%" PRId64, strings->width);
     variable->chunk.size[variable->chunk.ndim++] = strings->width;

@@ -1,7 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// The documents of a new node, with the defaults of zarr-python and xarray. They are parsed like
-// any others afterwards, so that nothing is written that could not be read.
+// The documents of a new node, with the defaults of zarr-python and xarray. Their codecs are
+// checked against the specifications (zarr_strict.h), and they are parsed like any others
+// afterwards.
 
 #include <inttypes.h>
 #include <math.h>
@@ -12,6 +13,7 @@
 #include "engine/base/saturate.h"
 #include "engine/storage/netcdf/cf.h"
 #include "engine/storage/zarr/zarr_edges.h"
+#include "engine/storage/zarr/zarr_strict.h"
 #include "engine/storage/zarr/zarr_time.h"
 
 #define KIB 1024.0
@@ -340,6 +342,8 @@ make_array(struct tsi_zarr_node *node, const struct tsi_zarr_draft *draft,
     status =
         status == TESS_OK ? choose_sizes(draft, &options->shards, &chunks, &shards, error) : status;
     status = status == TESS_OK ? choose_codecs(options, node->format, draft->dtype, &codecs, error)
+                               : status;
+    status = status == TESS_OK ? tsi_zarr_strict_codecs(codecs, node->format, draft->dtype, error)
                                : status;
     if (status == TESS_OK && codecs != NULL) {
         json_t *fill = choose_fill(options, node->format, draft->dtype);

@@ -8,6 +8,7 @@
 #include <string.h>
 
 #include "engine/storage/zarr/zarr.h"
+#include "engine/storage/zarr/zarr_order.h"
 
 // Links may make a ring of directories.
 #define DEPTH_MAX 32
@@ -108,11 +109,13 @@ put_changed(const struct change *change, const struct tsi_zarr_node *group, stru
             struct tsi_error *error)
 {
     const struct tsi_objects *objects = change->objects;
-    if (group->format == 3) {
+    tess_status status = group->format == 2 && tsi_zarr_consolidated(group) != NULL
+                             ? set_lines(group, "", group, error)
+                             : TESS_OK;
+    status = status == TESS_OK ? tsi_zarr_order_lines(group, error) : status;
+    if (status == TESS_OK && group->format == 3) {
         return tsi_zarr_put(objects, change->group, group, hold, error);
     }
-    tess_status status =
-        tsi_zarr_consolidated(group) != NULL ? set_lines(group, "", group, error) : TESS_OK;
     if (status == TESS_OK && change->attributes != NULL) {
         status = put_document(objects, change->group, ".zattrs", group->attributes, hold, error);
     }
