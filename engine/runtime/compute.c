@@ -26,6 +26,7 @@
 #include "engine/runtime/compute.h"
 #include "engine/runtime/planning.h"
 #include "engine/runtime/retries.h"
+#include "engine/storage/backend/permissions.h"
 #include "engine/storage/computes.h"
 #include "engine/storage/npy/npy_draft.h"
 #include "engine/storage/npy/npy_pairs.h"
@@ -472,6 +473,10 @@ tess_status(tess_save_npy_with)(tess_array *x, const char *path, const tess_save
         snprintf(text, sizeof text, "cannot replace %.700s: it is not a regular file", path);
         return tsi_compute_fail(x->session, TESS_EIO, "save_npy", text);
     }
+    struct tsi_error error = {.status = TESS_OK};
+    if (tsi_permissions_check_file(AT_FDCWD, whole, &error) != TESS_OK) {
+        return tsi_compute_fail(x->session, error.status, "save_npy", error.text);
+    }
     snprintf(temporary, sizeof temporary, "%s.%ld-%llx%s", whole, (long)getpid(),
              (unsigned long long)tsi_clock_wall_ns(),
              is_quick(options) ? TSI_NPY_QUICK_END : ".part");
@@ -479,9 +484,14 @@ tess_status(tess_save_npy_with)(tess_array *x, const char *path, const tess_save
     const bool is_disguised = tsi_half_stored(x) != x;
     snprintf(floats, sizeof floats, "%s.floats", temporary);
     const char *saved = is_disguised ? floats : whole;
+    if (is_disguised && access(whole, F_OK) == 0) {
+        (void)mknod(floats, S_IFREG | S_IRUSR | S_IWUSR, 0); // whose successor stays private
+    }
     const tess_status ended = x->session->is_local ? save_here(x, saved, temporary)
                                                    : save_by_workers(x, saved, is_quick(options));
-    struct tsi_error error = {.status = TESS_OK};
+    if (ended != TESS_OK && is_disguised) {
+        unlink(floats);
+    }
     if (ended == TESS_OK && is_disguised && tsi_npy_join_pairs(floats, whole, &error) != TESS_OK) {
         return tsi_compute_fail(x->session, error.status, "save_npy", error.text);
     }

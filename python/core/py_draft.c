@@ -11,6 +11,7 @@
 #include "engine/base/file_version.h"
 #include "engine/base/shared_fs.h"
 #include "engine/base/vec.h"
+#include "engine/storage/backend/permissions.h"
 #include "engine/storage/backend/publish.h"
 
 struct extent {
@@ -77,6 +78,22 @@ publish_file(PyObject *, PyObject *args)
     return status == TESS_OK ? Py_NewRef(Py_None) : tsi_py_raise(status, error.text);
 }
 
+static PyObject *
+prepare_staging(PyObject *, PyObject *args)
+{
+    const char *staging = NULL;
+    const char *target = NULL;
+    struct tsi_error error;
+    if (!PyArg_ParseTuple(args, "yy:prepare_staging", &staging, &target)) {
+        return NULL;
+    }
+    PyThreadState *state = PyEval_SaveThread();
+    tess_status status = tsi_permissions_check_file(AT_FDCWD, target, &error);
+    status = status == TESS_OK ? tsi_permissions_conceal(staging, target, &error) : status;
+    PyEval_RestoreThread(state);
+    return status == TESS_OK ? Py_NewRef(Py_None) : tsi_py_raise(status, error.text);
+}
+
 // Takes a descriptor, or a path as bytes.
 static PyObject *
 file_version(PyObject *, PyObject *file)
@@ -125,6 +142,9 @@ PyMethodDef tsi_py_draft_methods[] = {
      "file_version(file, /)\n--\n\nReturns the inode, the size and the two times, or None."},
     {"dataset_extents", dataset_extents, METH_VARARGS,
      "dataset_extents(session, dataset, name, /)\n--\n\nReturns the starts and ends as uint64."},
+    {"prepare_staging", prepare_staging, METH_VARARGS,
+     "prepare_staging(folder, target, /)\n--\n\n"
+     "Fail if the target is write-protected, and close the folder to those who may not read it."},
     {"publish_file", publish_file, METH_VARARGS,
      "publish_file(temporary, path, is_durable, /)\n--\n\n"},
     {NULL, NULL, 0, NULL},

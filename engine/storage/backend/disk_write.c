@@ -20,6 +20,7 @@
 #include "engine/base/file_limit.h"
 #include "engine/base/shared_fs.h"
 #include "engine/storage/backend/fence.h"
+#include "engine/storage/backend/permissions.h"
 #include "engine/storage/backend/tree.h"
 #include "engine/storage/npy/npy_file.h"
 #include "engine/storage/spill/uncached.h"
@@ -151,13 +152,19 @@ has_arrived(const struct way *way)
     return strchr(way->rest, '/') == NULL;
 }
 
+// `old` is the status of the file that this one is to replace, or NULL.
 static tess_status
 write_file(const struct way *way, int directory, const char *name, struct tsi_span content,
-           bool starts_writeback, struct tsi_error *error)
+           const struct stat *old, bool starts_writeback, struct tsi_error *error)
 {
-    const int file = openat(directory, name, O_WRONLY | O_CREAT | O_EXCL | O_CLOEXEC, 0666);
+    const bool inherits = old != NULL && S_ISREG(old->st_mode);
+    const int file = openat(directory, name, O_WRONLY | O_CREAT | O_EXCL | O_CLOEXEC,
+                            inherits ? old->st_mode & DEFFILEMODE : DEFFILEMODE);
     if (file < 0) {
         return tsi_npy_file_failed(error, "write", way->key);
+    }
+    if (inherits) {
+        tsi_permissions_inherit(file, way->directory, way->rest, old);
     }
     struct tsi_file_limit limit;
     tsi_file_limit_begin(&limit);
@@ -233,16 +240,17 @@ remove_file(const struct way *way, struct tsi_error *error)
 // one would do under that lock are therefore done outside: it starts to write the new file before
 // that replaces the old one, and it frees the old one.
 static tess_status
-replace_file(const struct way *way, struct tsi_span content, bool exists, struct tsi_error *error)
+replace_file(const struct way *way, struct tsi_span content, const struct stat *info,
+             struct tsi_error *error)
 {
     const int source = way->fence >= 0 ? way->fence : way->directory;
-    const bool spares_lock = exists && way->fence >= 0 && !way->is_shared;
+    const bool spares_lock = info != NULL && way->fence >= 0 && !way->is_shared;
     char temporary[TSI_PATH_MAX];
     tess_status status = tsi_disk_temporary(temporary, "", error);
     if (status != TESS_OK) {
         return status;
     }
-    status = write_file(way, source, temporary, content, spares_lock, error);
+    status = write_file(way, source, temporary, content, info, spares_lock, error);
     const int old =
         spares_lock ? openat(way->directory, way->rest, O_PATH | O_NOFOLLOW | O_CLOEXEC) : -1;
     if (status == TESS_OK &&
@@ -259,12 +267,10 @@ replace_file(const struct way *way, struct tsi_span content, bool exists, struct
 }
 
 static tess_status
-check_name(const struct way *way, bool *exists, struct tsi_error *error)
+check_old(const struct way *way, const struct stat *info, struct tsi_error *error)
 {
-    struct stat info;
-    *exists = fstatat(way->directory, way->rest, &info, AT_SYMLINK_NOFOLLOW) == 0;
-    return !*exists || S_ISREG(info.st_mode) || S_ISLNK(info.st_mode)
-               ? TESS_OK
+    return S_ISREG(info->st_mode) || S_ISLNK(info->st_mode)
+               ? tsi_permissions_check_member(way->directory, way->rest, info, error)
                : tsi_error_set(error, TESS_EIO, "cannot write %s: it is not a regular file",
                                way->key);
 }
@@ -280,7 +286,7 @@ write_branch(const struct way *way, char *path, struct tsi_span content, struct 
             return tsi_npy_file_failed(error, "write", way->key);
         }
     }
-    tess_status status = write_file(way, way->fence, path, content, false, error);
+    tess_status status = write_file(way, way->fence, path, content, NULL, false, error);
     struct way inner = *way;
     for (char *slash = path;
          way->is_durable && status == TESS_OK && (slash = strchr(slash + 1, '/')) != NULL;
@@ -342,16 +348,17 @@ put_branch(struct way *way, struct tsi_span content, struct tsi_error *error)
 static tess_status
 put_at_end(struct way *way, struct tsi_span content, struct tsi_error *error)
 {
-    bool exists = false;
     if (!has_arrived(way)) {
         return content.data != NULL ? put_branch(way, content, error) : TESS_OK;
     }
-    const tess_status status = check_name(way, &exists, error);
+    struct stat info;
+    const bool exists = fstatat(way->directory, way->rest, &info, AT_SYMLINK_NOFOLLOW) == 0;
+    const tess_status status = exists ? check_old(way, &info, error) : TESS_OK;
     if (status != TESS_OK) {
         return status;
     }
     if (content.data != NULL) {
-        return replace_file(way, content, exists, error);
+        return replace_file(way, content, exists ? &info : NULL, error);
     }
     return remove_file(way, error);
 }

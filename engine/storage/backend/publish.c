@@ -24,6 +24,7 @@
 #include "engine/storage/backend/disk.h"
 #include "engine/storage/backend/file_record.h"
 #include "engine/storage/backend/inode.h"
+#include "engine/storage/backend/permissions.h"
 #include "engine/storage/npy/npy_file.h"
 
 #define OPENING (O_CLOEXEC | O_NOFOLLOW | O_NONBLOCK)
@@ -162,13 +163,7 @@ prepare_renaming(const struct tsi_publication *publication, int fresh, const str
     if (old >= 0) {
         close(old);
     }
-    if (is_equivalent ||
-        faccessat(publication->directory, publication->name, W_OK, AT_EACCESS) == 0) {
-        return is_equivalent;
-    }
-    tsi_log(TSI_LOG_WARNING, "replacing a read-only file",
-            "%s may lose its owner and its other links", publication->name);
-    return true;
+    return is_equivalent;
 }
 
 static tess_status
@@ -176,8 +171,15 @@ replace(const struct tsi_publication *publication, struct tsi_error *error)
 {
     const int directory = publication->directory;
     struct stat info;
+    if (tsi_permissions_check_file(directory, publication->name, error) != TESS_OK) {
+        return TESS_EIO;
+    }
     if (tsi_shared_fs_stat(directory, publication->name, &info, AT_SYMLINK_NOFOLLOW) != 0 ||
         !S_ISREG(info.st_mode)) {
+        // The successor of a link gets the mode of the file that it leads to.
+        if (fstatat(directory, publication->name, &info, 0) == 0 && S_ISREG(info.st_mode)) {
+            (void)!fchmodat(directory, publication->temporary, info.st_mode & ACCESSPERMS, 0);
+        }
         return tsi_disk_rename(directory, publication->temporary, publication->name, true)
                    ? TESS_OK
                    : tsi_npy_file_failed(error, "rename the finished file to", publication->name);

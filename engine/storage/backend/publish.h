@@ -20,8 +20,8 @@ struct tsi_publication {
 // owner, mode, extended attributes, hard links, mounts and writable descriptors. A symbolic link is
 // replaced, so resolve it first.
 //
-// Fails with TESS_EIO. The old contents then remain, unless the message names a copy of the new
-// ones.
+// Fails with TESS_EIO, also if this process may not write the file. The old contents then remain,
+// unless the message names a copy of the new ones.
 tess_status tsi_publish(const struct tsi_publication *publication, struct tsi_error *error);
 
 // Replaces the absolute `path` of a symbolic link by that of its target, which need not exist. A

@@ -19,6 +19,7 @@
 #include "engine/base/saturate.h"
 #include "engine/base/shared_fs.h"
 #include "engine/storage/backend/fence.h"
+#include "engine/storage/backend/permissions.h"
 #include "engine/storage/npy/npy_file.h"
 
 #define FILE_NAME ".tessera-elements"
@@ -95,6 +96,9 @@ tsi_npy_draft_make(struct tsi_npy_draft *draft, const char *path, bool is_quick,
     name_beside(other, path, ".");
     if (stat(other, &parent) != 0 || !tsi_fence_make(AT_FDCWD, parent.st_mode, draft->folder)) {
         return tsi_npy_file_failed(error, "create", path);
+    }
+    if (tsi_permissions_conceal(draft->folder, path, error) != TESS_OK) {
+        return TESS_EIO;
     }
     name_beside(other, draft->temporary, FENCE_NAME);
     return tsi_fence_make(AT_FDCWD, parent.st_mode, other)

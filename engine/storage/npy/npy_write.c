@@ -214,12 +214,23 @@ fill_chunk(int file, const struct tsi_npy_target *target, const struct layout *l
                               sizeof mark, error);
 }
 
+// The successor of a file is private until it is published.
+static mode_t
+mode_of_temporary(const struct tsi_npy_target *target)
+{
+    const bool replaces =
+        target->path[0] != '\0' &&
+        faccessat(directory_of(target), name_of(target, target->path), F_OK, 0) == 0;
+    return replaces ? S_IRUSR | S_IWUSR : DEFFILEMODE;
+}
+
 static tess_status
 open_and_fill(const struct tsi_npy_target *target, const struct layout *layout, int64_t chunk,
               const int64_t *start, const int64_t *size, const void *data, struct tsi_error *error)
 {
-    const int file = openat(directory_of(target), name_of(target, target->temporary),
-                            O_WRONLY | O_CREAT | O_CLOEXEC | O_NOFOLLOW | O_NONBLOCK, 0666);
+    const int file =
+        openat(directory_of(target), name_of(target, target->temporary),
+               O_WRONLY | O_CREAT | O_CLOEXEC | O_NOFOLLOW | O_NONBLOCK, mode_of_temporary(target));
     if (file < 0) {
         return tsi_npy_file_failed(error, "create", target->temporary);
     }

@@ -14,6 +14,7 @@
 #include "engine/base/origin.h"
 #include "engine/base/shared_fs.h"
 #include "engine/base/text.h"
+#include "engine/storage/backend/permissions.h"
 #include "engine/storage/backend/publish.h"
 #include "engine/storage/backend/zip.h"
 #include "engine/storage/netcdf/cf.h"
@@ -64,6 +65,7 @@ stand_in_for_zip(struct tess_storing *storing, struct tsi_error *error)
     storing->zip_mark = mark_of(storing->zip);
     storing->made_count = count_missing(storing);
     status = tsi_disk_make(directory, false, error);
+    status = status == TESS_OK ? tsi_permissions_conceal(directory, storing->zip, error) : status;
     struct stat info;
     const bool is_empty =
         stat(storing->zip, &info) == 0 && S_ISREG(info.st_mode) && info.st_size == 0;
@@ -241,6 +243,22 @@ find_staged(const struct tess_storing *storing, const char *path, struct tsi_err
                : status;
 }
 
+// The directory of an array and its document stand for all of its files.
+static tess_status
+protect_old(const struct tess_storing *storing, struct tsi_error *error)
+{
+    char document[TSI_PATH_MAX];
+    struct stat info;
+    tess_status status =
+        tsi_disk_join(document, storing->path, tsi_zarr_document_key(&storing->old), error);
+    if (status == TESS_OK && stat(document, &info) == 0) {
+        status = tsi_permissions_check_member(AT_FDCWD, document, &info, error);
+    }
+    status = status == TESS_OK ? tsi_permissions_conceal(storing->scratch, storing->path, error)
+                               : status;
+    return status == TESS_OK ? tsi_permissions_conceal(storing->scratch, document, error) : status;
+}
+
 // The chunks of a new array wait inside of its directory, or beside the array that they replace.
 static tess_status
 stage_on_disk(struct tess_storing *storing, struct tsi_error *error)
@@ -263,6 +281,7 @@ stage_on_disk(struct tess_storing *storing, struct tsi_error *error)
         storing->scratch[0] = '\0';
         return tsi_npy_file_failed(error, "write", path);
     }
+    status = status == TESS_OK && storing->old.format != 0 ? protect_old(storing, error) : status;
     return status == TESS_OK
                ? tsi_zarr_place(&storing->objects, storing->fresh, storing->entry, error)
                : status;

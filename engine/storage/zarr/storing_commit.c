@@ -19,6 +19,7 @@
 #include "engine/base/checksum.h"
 #include "engine/base/log.h"
 #include "engine/base/shared_fs.h"
+#include "engine/storage/backend/permissions.h"
 #include "engine/storage/backend/publish.h"
 #include "engine/storage/backend/tree.h"
 #include "engine/storage/backend/zip.h"
@@ -106,11 +107,12 @@ create_on_disk(struct tess_storing *storing, struct tsi_error *error)
 }
 
 static void
-inherit_mode(const char *fresh, const char *path)
+inherit_permissions(const struct tess_storing *storing)
 {
-    struct stat info;
-    if (stat(path, &info) == 0) {
-        (void)chmod(fresh, info.st_mode & ALLPERMS);
+    char document[TSI_PATH_MAX];
+    if (tsi_disk_join(document, storing->path, tsi_zarr_document_key(&storing->old), NULL) ==
+        TESS_OK) {
+        tsi_permissions_inherit_tree(storing->scratch, storing->path, document);
     }
 }
 
@@ -149,7 +151,7 @@ exchange(struct tess_storing *storing, struct tsi_error *error)
     if (status != TESS_OK) {
         return status;
     }
-    inherit_mode(storing->scratch, storing->path);
+    inherit_permissions(storing);
     status = tsi_disk_replace(storing->scratch, storing->path, error);
     storing->was_exchanged = status == TESS_OK;
     if (status != TESS_OK) {

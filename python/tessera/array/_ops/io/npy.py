@@ -3,10 +3,12 @@
 
 from __future__ import annotations
 
+import contextlib
 import functools
 import math
 import os
-from collections.abc import Sequence
+import stat
+from collections.abc import Iterator, Sequence
 from typing import TYPE_CHECKING, Any
 
 import numpy as np
@@ -107,6 +109,23 @@ def _finish(file: Any, header: bytes, elements: Any, quick: bool) -> None:
         os.fsync(file.fileno())
 
 
+@contextlib.contextmanager
+def staging_for(folder: str, targets: Sequence[str]) -> Iterator[str]:
+    """Yield a temporary directory in `folder`, which is as private as the files `targets`."""
+    import shutil
+
+    os.mkdir(staging := f"{folder}/.{os.urandom(8).hex()}.partial")
+    try:
+        if (mode := os.stat(folder).st_mode) & (stat.S_IWGRP | stat.S_IWOTH):
+            with contextlib.suppress(OSError):  # workers may run as other users
+                os.chmod(staging, stat.S_IMODE(mode) | stat.S_IRWXU)
+        for target in targets:
+            _core.prepare_staging(os.fsencode(staging), os.fsencode(target))
+        yield staging
+    finally:
+        shutil.rmtree(staging, ignore_errors=True)
+
+
 def save_npy(x: Array, path: Any, quick: bool, how: Scheduling | None = None) -> None:
     """Compute an array into an NPY file, which gets its name when it is complete.
 
@@ -119,15 +138,11 @@ def save_npy(x: Array, path: Any, quick: bool, how: Scheduling | None = None) ->
     target = shared_files.fresh(shared_files.absolute(os.fsdecode(path)))
     target = os.path.realpath(target) if os.path.islink(target) else target
     folder, name = os.path.split(target)
-    partial = f"{folder}/.{os.urandom(8).hex()}.{name[:64]}.partial"
-    try:
-        save_npy(stored(x), partial, True, how)
+    with staging_for(folder, [target]) as staging:
+        save_npy(stored(x), partial := f"{staging}/{name[:64]}", True, how)
         _relabel(partial, x, quick)
         _core.publish_file(os.fsencode(partial), os.fsencode(target), not quick)
         UnfinishedFile(target).remove([WHOLE])
-    finally:
-        if os.path.exists(partial):
-            os.unlink(partial)
     if not quick:
         descriptor = os.open(folder, os.O_RDONLY)
         try:

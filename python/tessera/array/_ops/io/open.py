@@ -10,11 +10,10 @@ from typing import TYPE_CHECKING, Any
 import numpy as np
 
 from tessera import _core
-from tessera._graph.sources import Sources
 from tessera._runtime.sessions import current
 from tessera._serialize.tokens import with_name
 from tessera._util import shared_files
-from tessera._util.warnings import warn, warn_unknown
+from tessera._util.warnings import warn_unknown
 from tessera.array._base.calls import make
 from tessera.array._base.chunks import Chunks, Size, normalize, shape_of
 from tessera.array._base.doubts import (
@@ -31,7 +30,7 @@ from tessera.array._ops.convert import expression_of
 from tessera.array._ops.io.entry import Entry as Entry
 from tessera.array._ops.io.entry import NativeDataset, entry_of
 from tessera.array._ops.io.files import native_text
-from tessera.array._ops.io.npy import has_encoded, open_encoded, open_raw, save_slabs
+from tessera.array._ops.io.npy import has_encoded, open_encoded, open_raw, save_slabs, staging_for
 from tessera.array._ops.io.unfinished import WHOLE, UnfinishedFile
 from tessera.array._ops.manipulation.join import concatenate, stack
 
@@ -437,18 +436,19 @@ def from_npy_stack(
     return x
 
 
-def _make_room(x: Array, record: UnfinishedFile, paths: list[str]) -> None:
-    """Remove the old files of a stack if the new ones fit only in their place."""
+def _publish_stack(staging: str, folder: str, names: list[str]) -> None:
+    """Files that the old stack lacks get the mode of its first one."""
     import shutil
 
-    old = list(filter(os.path.isfile, paths))
-    if not old or shutil.disk_usage(old[0]).free >= x.nbytes + x.nbytes // len(paths):
-        return
-    if not any(map(Sources([x]).may_include_path, old)):
-        warn("to_npy_stack: there is no room for both versions, so the old one goes first")
-        record.add([WHOLE])
-        for path in old:
-            os.unlink(path)
+    model = f"{folder}/{names[0]}"
+    for name in names if os.path.exists(model) else ():
+        if not os.path.exists(f"{folder}/{name}"):
+            shutil.copymode(model, f"{staging}/{name}")
+    record = UnfinishedFile(f"{folder}/info")
+    record.add([WHOLE])
+    for name in names:
+        _core.publish_file(os.fsencode(f"{staging}/{name}"), os.fsencode(f"{folder}/{name}"), False)
+    record.remove([WHOLE])
 
 
 def to_npy_stack(dirname: Location, x: Any, axis: int = 0) -> None:
@@ -467,7 +467,8 @@ def to_npy_stack(dirname: Location, x: Any, axis: int = 0) -> None:
     Notes
     -----
     The files get their final names only when all have been written, so `x` may be computed from the
-    files that it replaces. The array is computed once, into a temporary file that is then split.
+    files that it replaces. Without room for both versions, the call fails and keeps the old one.
+    The array is computed once, into a temporary file that is then split.
     As in Dask, the surplus files of an earlier, longer stack remain, and `info` excludes them.
 
     Examples
@@ -485,20 +486,12 @@ def to_npy_stack(dirname: Location, x: Any, axis: int = 0) -> None:
     os.makedirs(folder, exist_ok=True)
     chunks = tuple(sizes if a == axis else (size,) for a, size in enumerate(x.shape))
     names = [*(f"{number}.npy" for number in range(len(sizes))), "info"]
-    prefix = f"{folder}/.{os.urandom(8).hex()}"
-    partials = [f"{prefix}.{name}.partial" for name in names]
-    record = UnfinishedFile(f"{folder}/info")
     try:
-        _make_room(x, record, [f"{folder}/{name}" for name in names[:-1]])
-        save_slabs(x, axis, partials[:-1], f"{prefix}.partial")
-        with open(partials[-1], "wb") as file:
-            pickle.dump({"chunks": chunks, "dtype": x.dtype, "axis": axis}, file)
-        record.add([WHOLE])
-        for path, name in zip(partials, names, strict=True):
-            os.replace(path, f"{folder}/{name}")
-        record.remove([WHOLE])
+        with staging_for(folder, [f"{folder}/{name}" for name in names]) as staging:
+            save_slabs(x, axis, [f"{staging}/{name}" for name in names[:-1]], f"{staging}/all")
+            with open(f"{staging}/info", "wb") as file:
+                pickle.dump({"chunks": chunks, "dtype": x.dtype, "axis": axis}, file)
+            _publish_stack(staging, folder, names)
     finally:
-        for path in filter(os.path.exists, partials):
-            os.unlink(path)
         if is_new and not os.listdir(folder):
             os.rmdir(folder)
