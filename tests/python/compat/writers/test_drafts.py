@@ -81,7 +81,8 @@ for tempfile.tempdir in os.getcwd(), os.path.abspath("small"):
         with pytest.raises((OSError, RuntimeError)):
             ones("new", 300_000).to_netcdf(path, "a", compute=False, **how).compute()
         ones("fits", 90_000).to_netcdf(path, "a", **how)  # which the disk cannot hold twice
-        assert xr.load_dataset(path)[["old", "fits"]].sum().to_array().sum() == 90_100
+        with xr.open_dataset(path) as found:  # the deferred write has left "new" unfinished
+            assert found.old.sum() + found.fits.sum() == 90_100
     ones("old", 100).to_netcdf(path)
     before = path.read_bytes()
     with pytest.raises((OSError, RuntimeError)):

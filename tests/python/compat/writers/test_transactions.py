@@ -183,23 +183,15 @@ def test_a_refused_dataset_in_memory_leaves_the_netcdf_file(engine):
     assert files() == before
 
 
-@pytest.mark.parametrize("kind", ["stack"])
-def test_an_overwrite_on_a_full_disk_removes_the_old_data_first(monkeypatch, kind):
-    def write(x):
-        return da.to_npy_stack("a", x) if kind == "stack" else series(x).to_zarr("a", mode="w")
-
-    write(da.from_array(-VALUES, 3))
-    usage = shutil.disk_usage(".")._replace(free=0)
+def test_a_stack_survives_a_failure_on_a_full_disk(monkeypatch):
+    da.to_npy_stack("a", da.from_array(-VALUES, 3))
+    before, usage = files("a"), shutil.disk_usage(".")._replace(free=0)
     monkeypatch.setattr(shutil, "disk_usage", lambda path: usage)
-    with warnings.catch_warnings():
-        warnings.filterwarnings("ignore", ".*no room for both versions")
-        with pytest.raises(ZeroDivisionError):
-            write(failing_while("broken"))
-        assert not os.path.exists("a/3.npy") and not list(pathlib.Path("a").rglob("v/c/3"))
-        write(da.from_array(VALUES, 3))
-    with quiet():
-        found = da.from_npy_stack("a") if kind == "stack" else xr.open_zarr("a").v
-        np.testing.assert_array_equal(found, VALUES)
+
+    with pytest.raises(ZeroDivisionError):
+        da.to_npy_stack("a", failing_while("broken"))
+
+    assert files("a") == before
 
 
 def test_a_write_leaves_the_record_of_one_that_is_running():

@@ -276,7 +276,7 @@ def test_a_damaged_chunk_is_an_error_with_its_key(tmp_path, codecs, grid):
     for bad in (b"", good[:-3], b"\xff" * 9999):
         (tmp_path / "c/1/2").write_bytes(bad)
         with pytest.raises(ValueError, match="c/1/2: damaged"):
-            da.from_zarr(tmp_path).compute()
+            da.from_zarr(tmp_path, salvage=True).compute()  # the failed region has left a record
         with pytest.raises(ValueError, match="c/1/2: damaged"):
             da.to_zarr(A[:1, :1], tmp_path, region=np.s_[4:5, 8:9])
     same(da.from_zarr(tmp_path, chunks=-1)[:4], A[:4])
@@ -364,7 +364,7 @@ def test_what_is_not_known_is_refused_by_name(tmp_path, fields, words):
         (A, "g/a", {"region": np.s_[1:]}, "the region .* must have the shape"),
         (A, "b", {"chunks": 3, "shards": 4}, "multiple"),
         (A, "b", {"codecs": "rar"}, "no compressor 'rar'"),
-        (A, "g/a", {"codecs": "gzip", "level": 50, "overwrite": True}, "cannot encode"),
+        (A, "g/a", {"codecs": "gzip", "level": 50, "overwrite": True}, "from 0 to 9"),
     ],
 )
 def test_a_write_that_fails_changes_nothing(tmp_path, a, name, options, words):
