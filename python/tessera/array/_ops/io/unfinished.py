@@ -180,24 +180,35 @@ class UnfinishedFile:
 
     def _replace(self, variables: set[str]) -> None:
         record = {"version": VERSION, "mode": "file", "variables": sorted(variables)}
+        content = json.dumps(record, indent=2).encode()
         try:
             if variables:
-                self._objects.put(self._key, json.dumps(record, indent=2).encode())
+                self._objects.put(self._key, content)
             else:
                 self._objects.remove(self._key)
         except OSError:
-            # An empty record stands for the whole file, and needs no room on a full disk. Even
-            # that fails for a writable file in a directory that is not.
-            with contextlib.suppress(OSError):
+            with contextlib.suppress(OSError):  # a writable file may be in a directory that is not
                 if variables:
-                    self._objects.put(self._key, b"")
+                    self._put_without_room(content)
+
+    def _put_without_room(self, content: bytes) -> None:
+        """Reuse the space of the old record. An empty one needs none, but covers the whole file."""
+        try:
+            with open(f"{self._objects.root}/{self._key}", "r+b") as file:
+                file.write(content)
+                file.truncate()
+        except OSError:
+            self._objects.put(self._key, b"")
 
     def add(self, variables: Collection[str]) -> set[str]:
-        """Add the paths of variables to the record, and return those that it did not have."""
+        """Add the paths of variables to the record, and return what it has gained.
+
+        On a full disk, that may be WHOLE.
+        """
         old = self.variables()
         if new := set(map(canonical_name, variables)) - old:
             self._replace(old | new)
-        return new
+        return self.variables() - old
 
     def remove(self, variables: Collection[str], *, but: Collection[str] = ()) -> None:
         """Note that some variables are complete. WHOLE stands for all."""
@@ -222,7 +233,7 @@ class UnfinishedFile:
             if version_of(self._path) == before:
                 self._replace(self.variables() - added)
             raise
-        self.remove(variables)
+        self.remove([*variables, *added])
 
     @contextlib.contextmanager
     def patching(self, is_intact: Callable[[], bool]) -> Iterator[None]:
