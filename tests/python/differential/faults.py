@@ -37,6 +37,8 @@ from fsspec.implementations.memory import MemoryFileSystem
 
 from differential.targets import ALLOCATING, PROGRAMS, STEPS, VALUES, Program, Target, expected
 
+ERRORS = "refusal", "nothing"  # what a reader finds that raises
+
 
 def _at_step(number: int, action: Any) -> Any:
     counter = itertools.count()
@@ -80,12 +82,12 @@ class Trial:
         self._counts[way := what.partition(" ")[0]] += 1
         seen = target.seen()
         is_cut_short = way in ("copy", "kill", "full") and not self.program.is_in_place
-        if is_cut_short and "refusal" in seen.values():
+        if is_cut_short and {*ERRORS} & {*seen.values()}:
             (target := target.copy_to("recovered")).recover()
-            seen |= {name: x for name, x in target.seen().items() if seen[name] == "refusal"}
+            seen |= {name: x for name, x in target.seen().items() if seen[name] in ERRORS}
         for reader, found in seen.items():
             is_allowed = any(found == one[reader] for one in allowed or self.allowed)
-            is_allowed = is_allowed or (found == "refusal" and self.program.is_in_place)
+            is_allowed = is_allowed or (found in ERRORS and self.program.is_in_place)
             assert is_allowed, f"{self.number} {self.program}, {what}: {reader} finds {found}"
 
     def _check_finished(self, target: Target, what: str) -> None:

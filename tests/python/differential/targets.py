@@ -35,7 +35,7 @@ class Program(NamedTuple):
     @property
     def is_in_place(self) -> bool:
         """Whether old elements may be overwritten, or a new store may exist before its elements."""
-        return self.mode != "w"
+        return self.mode != "w" or self.kind in ("hdf5", "stack")  # which change parts of a target
 
 
 def _programs() -> list[Program]:

@@ -15,6 +15,7 @@ from tessera._compat.xarray.internals.managers import opened_by
 from tessera._compat.xarray.refused import refused
 from tessera._util.locations import is_zarr_array
 from tessera.array._base import doubts
+from tessera.array._base.records import objects_in
 
 
 def _zarr_array(variable: Any) -> Any:
@@ -32,6 +33,8 @@ def _checked(variable: Any, path: str, name: str) -> Any:
 @wraps("xarray.backends.common:AbstractDataStore.load")
 def _load(usual: Function, /, store: Any) -> Any:
     variables, attributes = usual(store)
+    if not variables and hasattr(store, "zarr_group") and not doubts.salvages():
+        doubts.explain_missing(objects_in(store.zarr_group.store, store.zarr_group.path))
     arrays = (_zarr_array(variable) for variable in variables.values())
     doubts.note_opening([array for array in arrays if array is not None])
     opened = opened_by(getattr(store, "_manager", None))

@@ -140,6 +140,48 @@ def test_a_deferred_overwrite_can_be_repeated_after_it_has_failed():
     assert not litter()
 
 
+def test_a_deferred_overwrite_of_arrays_of_dask_reaches_the_store():
+    program = """import dask.array, tessera.array, xarray as xr
+dataset = xr.Dataset({"v": ("t", dask.array.arange(12.0, chunks=4))})
+dataset.to_zarr("a.zarr", mode="w", compute=False).compute()"""
+    OLD.to_zarr("a.zarr")
+    subprocess.run([sys.executable, "-c", program], check=True, timeout=300)
+    assert xr.load_dataset("a.zarr").identical(NEW) and not litter()
+
+
+def test_a_resumable_overwrite_keeps_the_old_dataset_and_its_own_chunks():
+    def checked(block):
+        if block[0] == 8 and os.path.exists("broken"):
+            raise ZeroDivisionError
+        return block
+
+    OLD.to_zarr("a.zarr")
+    pathlib.Path("broken").touch()
+    new = series(da.from_array(VALUES, 4).map_blocks(checked, meta=VALUES[:0]))
+    with tessera.config.set({"array.resume": True}):
+        with pytest.raises(ZeroDivisionError):
+            overwrite(new, "a.zarr")
+        assert xr.load_dataset("a.zarr").identical(OLD)
+        assert os.listdir("a.zarr/.tessera-unfinished") == ["resumable"]
+        os.remove("broken")
+        overwrite(new, "a.zarr")
+        assert xr.load_dataset("a.zarr").identical(NEW)
+        with pytest.warns(UserWarning, match="skipping the write"):
+            overwrite(new, "a.zarr")
+        overwrite(-lazily(), "a.zarr", is_deferred=True)
+    assert xr.load_dataset("a.zarr").identical(-NEW)
+
+
+def test_an_overwrite_is_refused_while_another_write_creates_the_store():
+    def interfere(block):
+        with pytest.raises(OSError, match="another write to it is in progress"):
+            overwrite(OLD, "a.zarr")
+        return block
+
+    overwrite(series(da.from_array(VALUES).map_blocks(interfere, meta=VALUES[:0])), "a.zarr")
+    assert xr.load_dataset("a.zarr").identical(NEW) and not litter()
+
+
 @pytest.mark.parametrize("place", ["directory", "fsspec"])
 def test_of_two_overwrites_the_first_to_commit_wins(place):
     def interfere(block):

@@ -205,7 +205,9 @@ def test_a_failed_deferred_write_renames_its_variables_until_it_succeeds(how):
     for _ in range(2):
         with pytest.raises(ZeroDivisionError):
             later.compute()
-        assert set(xr.load_dataset("a.nc")) == {"a_incomplete", "b_incomplete"}
+        with xr.open_dataset("a.nc") as found, pytest.raises(ValueError, match="unfinished"):
+            assert set(found) == {"a_incomplete", "b_incomplete"}
+            found.a_incomplete.load()
     os.remove("broken")
     later.compute()
     xr.testing.assert_identical(xr.load_dataset("a.nc"), dataset.compute())
@@ -218,7 +220,8 @@ def test_a_file_that_the_user_calls_partial_is_marked_too():
     assert "renamed" not in str(getattr(caught.value, "__notes__", ""))
     with pytest.raises(ZeroDivisionError):
         dataset.to_netcdf("a.partial", engine="netcdf4", compute=False).compute()
-    assert set(xr.load_dataset("a.partial", engine="netcdf4")) == {"a_incomplete"}
+    with xr.open_dataset("a.partial", engine="netcdf4") as found:
+        assert set(found) == {"a_incomplete"}
 
 
 @WRITERS
@@ -229,8 +232,8 @@ def test_a_failed_deferred_append_renames_only_what_it_has_added(how):
     with pytest.raises(ZeroDivisionError) as caught:
         later.compute()
     assert "'new' has been renamed to 'new_incomplete'" in caught.value.__notes__[-1]
-    found = xr.load_dataset("a.nc")
-    assert set(found) == {"old", "new_incomplete"} and found.old.values.tolist() == [*range(12)]
+    with tessera.config.set({"array.salvage": True}), xr.open_dataset("a.nc") as found:
+        assert set(found) == {"old", "new_incomplete"} and found.old.values.tolist() == [*range(12)]
     os.remove("broken")
     later.compute()
     xr.testing.assert_identical(xr.load_dataset("a.nc"), more.compute())

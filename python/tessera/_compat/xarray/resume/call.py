@@ -251,10 +251,12 @@ class Call:
         if self._log is not None:
             self._log.note_reuse()
         self._update_history()
-        if self._is_deferred:  # the lazy variables, as xarray encodes them, may yet be computed
-            scratch = import_module("zarr.storage").MemoryStore()
-            return self._write(store=scratch, storage_options=None)
-        return self._opened()
+        return self.deferred_writes() if self._is_deferred else self._opened()
+
+    def deferred_writes(self) -> Any:
+        """Return the writes of the lazy variables, as xarray encodes them, into a defined store."""
+        scratch = import_module("zarr.storage").MemoryStore()
+        return self._write(store=scratch, storage_options=None)
 
     def _update_history(self) -> None:
         """Write the attributes that do not count for the fingerprint, if they are new."""

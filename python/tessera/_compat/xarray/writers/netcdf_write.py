@@ -75,6 +75,11 @@ def _free_name(variable: FileVariable) -> str:
     return next(name for name in names if name not in taken)
 
 
+def _paths_of(names: Mapping[FileVariable, str]) -> list[str]:
+    """Return the paths that variables have under other names."""
+    return [f"{one.path_in_file.rpartition('/')[0]}/{name}" for one, name in names.items()]
+
+
 class _File:
     """A file of the call. An append has the paths of its variables in `changes`.
 
@@ -157,7 +162,7 @@ class _File:
         self, own: list[FileVariable], names: dict[FileVariable, str], error: BaseException | None
     ) -> None:
         if error is None:
-            self.record.remove([*(self.changes or ()), *self.pending])
+            self.record.remove([*(self.changes or ()), *self.pending, *_paths_of(names)])
             self.pending = []
             own.clear()
             names.clear()
@@ -179,6 +184,7 @@ class _File:
             for variable in variables:
                 names[variable] = _free_name(variable)
                 variable.rename(variable.name, names[variable])
+            self.record.add(_paths_of(names))
         return names
 
 

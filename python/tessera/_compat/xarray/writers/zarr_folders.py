@@ -77,10 +77,16 @@ class Folder:
             return False
         self.record, self.is_new = Unfinished(self.objects, {}), True
         self.record.begin()
+        if mode in ("w", "w-") and self.record.has_rival():
+            self.hand_over()
+            raise OSError(
+                f"to_zarr: another write is creating {self.objects.root}; repeat this one when "
+                "that has ended"
+            )
         return True
 
     def hand_over(self) -> None:
-        """End the record, because a resumable call has stored its own."""
+        """End the record, because another write has stored its own."""
         if self.record is not None:
             self.record.withdraw()
         self.record, self.is_new, self._missing = None, False, None

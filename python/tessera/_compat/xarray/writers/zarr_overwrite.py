@@ -71,12 +71,14 @@ class ZarrOverwrite(ZarrDatasetWrite):
             return self._call_resumably(writer, given)
         replacement = Replacement.unique(site, DEFINED if self.is_deferred else STAGE)
         with replacement.staging() as stage:
-            place = {"store": stage, "storage_options": None}
-            made = self._write_stage(writer, given, place, replacement)
-            if not self._has_later_writes:
-                replacement.commit()
-                return made if self.is_deferred else self._opened(given)
-            replacement.commit_for_now()
+            made = super()._call(writer, self._in_stage(given, store=stage, storage_options=None))
+            self._note_consolidation(given, replacement)
+            (replacement.commit_for_now if self._is_carried else replacement.commit)()
+        if not self.is_deferred:
+            return self._opened(given)
+        if not self._is_carried:
+            # The tasks of another library keep their targets, so these are defined again in place.
+            return super()._call(writer, given) if self._has_lazy_variables else made
         self._replacement, self._was_staged = replacement, True
         self._move_records()
         # zarr-python stops its event loop at the exit, in a handler that runs after this one.
@@ -86,47 +88,45 @@ class ZarrOverwrite(ZarrDatasetWrite):
     def _call_resumably(self, writer: Callable[..., Any], given: dict[str, Any]) -> Any:
         from tessera._compat.xarray.resume.call import Call
 
-        call = Call(writer, inspect.signature(writer).bind(**given))
+        signature = inspect.signature(writer)
+        call = Call(writer, signature.bind(**given))
         if not call.starts_again():
             return super()._call(writer, given)
         replacement = Replacement(self._site, RESUMABLE)
+        staged = self._in_stage(given, store=f"{call.location}/{replacement.folder}")
+        is_continued = replacement.has_claim()
+        if not is_continued or Call(writer, signature.bind(**staged)).starts_again():
+            replacement.discard()
         replacement.begin()
-        place = {"store": f"{call.location}/{replacement.folder}"}
-        if not self.is_deferred:
-            self._write_stage(writer, given, place, replacement)
-            replacement.commit()
-            return self._opened(given)
-        # The engine's deferred writes keep their addresses, so the stage only tries the call.
-        self._write_stage(writer, given, place, replacement)
-        self._site.remove_tree(replacement.folder)
-        replacement.consolidated_format = None
+        super()._call(writer, staged)
+        self._note_consolidation(given, replacement)
         replacement.commit()
-        return super()._call(writer, given)
+        if not self.is_deferred:
+            return self._opened(given)
+        with self._ending():  # the engine's deferred writes keep their addresses
+            self.resumable = call
+            return call.deferred_writes()
 
-    def _write_stage(
-        self,
-        writer: Callable[..., Any],
-        given: dict[str, Any],
-        place: dict[str, Any],
-        replacement: Replacement,
-    ) -> Any:
-        """Make the call with the stage as the root of its store."""
-        site = self._site
-        changes = place | ({"group": None, "consolidated": False} if site.path else {})
-        made = super()._call(writer, given | changes)
-        can_consolidate = getattr(site.store, "supports_consolidated_metadata", True)
-        if site.path and given.get("consolidated") is not False and can_consolidate:
-            replacement.consolidated_format = self._format_in(replacement)
-        return made
+    def _in_stage(self, given: dict[str, Any], **place: Any) -> dict[str, Any]:
+        """Return the arguments with which the stage is the root of the store."""
+        return given | place | ({"group": None, "consolidated": False} if self._site.path else {})
 
-    def _format_in(self, replacement: Replacement) -> int:
-        """Return the format of the new group, and create the groups above it that are missing."""
+    def _note_consolidation(self, given: Mapping[str, Any], replacement: Replacement) -> None:
+        """Let the commit of a group below the root update the metadata there, as xarray would."""
+        store, path = self._site.store, self._site.path
+        can_consolidate = getattr(store, "supports_consolidated_metadata", True)
+        if not path or given.get("consolidated") is False or not can_consolidate:
+            return
         version = 2 if self._site.objects.get(f"{replacement.folder}/.zgroup") else 3
-        parent = self._site.path.rpartition("/")[0]
+        replacement.consolidated_format = version
+        # This creates the groups above it that are missing.
         import_module("zarr").open_group(
-            self._site.store, path=parent, mode="a", zarr_format=version, use_consolidated=False
+            store,
+            path=path.rpartition("/")[0],
+            mode="a",
+            zarr_format=version,
+            use_consolidated=False,
         )
-        return version
 
     def _opened(self, given: Mapping[str, Any]) -> Any:
         """Return xarray's result for the group in its final place."""

@@ -115,7 +115,8 @@ class ZarrDatasetWrite(DatasetWrite):
         self._groups: list[_Group] = []
         self._records: dict[str, Unfinished] = {}  # by the paths of the groups
         self._boxes: dict[str, Mapping[str, Box]] = {}  # that the call writes, likewise
-        self._has_later_writes = False
+        self._has_lazy_variables = False
+        self._is_carried = False  # by the result of a deferred call
         self._loaded: list[tuple[Any, Any, Any]] = []  # sources, targets and regions that wait
         self._filled: set[str] | None = None  # the arrays whose elements may have changed
         self._consolidates = False
@@ -219,6 +220,7 @@ class ZarrDatasetWrite(DatasetWrite):
         if self.resumable is not None:
             with scoped.variable(current, None):
                 return self.resumable.store(writer, options) if writer.sources else sync()
+        self._has_lazy_variables = bool(writer.sources)
         # The variables in memory come last, since they may replace labels, which cannot be undone.
         if self.is_deferred or all(group.is_new for group in self._groups):
             self._write_loaded()
@@ -230,7 +232,7 @@ class ZarrDatasetWrite(DatasetWrite):
     def store(self, sources: Sequence[Any], targets: Sequence[Any], **options: Any) -> Any:
         with scoped.variable(current, None):  # the user's functions may write datasets too
             made = store_arrays(sources, targets, **options)
-        self._has_later_writes = self.is_deferred
+        self._is_carried = self.is_deferred
         return carrying(made, self) if self.is_deferred else made
 
     def _undo(self) -> None:

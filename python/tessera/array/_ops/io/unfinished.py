@@ -24,7 +24,7 @@ from tessera.array._base.records import (
     objects_in,
     record_names,
 )
-from tessera.array._ops.io.drafting.draft_names import is_running, owner
+from tessera.array._ops.io.drafting.draft_names import is_local, is_running, owner
 
 Box = Sequence[range]  # the indices along each axis
 
@@ -106,13 +106,24 @@ class Unfinished(Transaction):
     def begin(self, boxes: Mapping[str, Box] | None = None) -> None:
         """Store the record, or store it again with the variables that are known by now."""
         self._boxes = self._boxes if boxes is None else boxes
-        if not self._is_open:
-            others = (name for name in record_names(self._objects) if not name.startswith(self._id))
-            self._earlier = sorted(others, key=lambda name: not name.startswith(self._place))
+        is_first = not self._is_open
         with contextlib.suppress(PermissionError):  # the user may write only the arrays of a group
             self._put(owner=owner())
             self._is_open = True
             running_ids.add(self._id)
+        # Of two writes that begin together, at least one now finds the record of the other.
+        if is_first:
+            others = (name for name in record_names(self._objects) if not name.startswith(self._id))
+            self._earlier = sorted(others, key=lambda name: not name.startswith(self._place))
+
+    def has_rival(self) -> bool:
+        """Whether another write that may still be running had a record when this one began."""
+        for name in self._earlier[:EXAMINED_MAX]:
+            with contextlib.suppress(ValueError):  # it is damaged, or from a later release
+                record = self._objects.record(f"{UNFINISHED}/{name}") or {}
+                if is_active(record) or ("owner" in record and not is_local(record["owner"])):
+                    return True
+        return False
 
     def note_written(self, name: str, array: Any, region: Any) -> None:
         """Note that a variable of the group has been written from memory."""
@@ -180,16 +191,16 @@ class UnfinishedFile:
 
     def _replace(self, variables: set[str]) -> None:
         record = {"version": VERSION, "mode": "file", "variables": sorted(variables)}
+        if not variables:
+            if self.variables():
+                self._objects.remove(self._key)
+            return
         content = json.dumps(record, indent=2).encode()
         try:
-            if variables:
-                self._objects.put(self._key, content)
-            else:
-                self._objects.remove(self._key)
+            self._objects.put(self._key, content)
         except OSError:
             with contextlib.suppress(OSError):  # a writable file may be in a directory that is not
-                if variables:
-                    self._put_without_room(content)
+                self._put_without_room(content)
 
     def _put_without_room(self, content: bytes) -> None:
         """Reuse the space of the old record. An empty one needs none, but covers the whole file."""

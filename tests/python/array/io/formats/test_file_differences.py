@@ -71,7 +71,8 @@ def test_an_append_warns_of_what_a_failed_write_has_left(group, tmp_path):
     append("u", da.ones(4))
     with pytest.warns(UserWarning, match="'t_incomplete'"):
         append("t", da.ones(4))
-    assert set(xr.load_dataset(tmp_path / "a.nc", group=group)) == {"t", "u", "t_incomplete"}
+    with xr.open_dataset(tmp_path / "a.nc", group=group) as found:
+        assert set(found) == {"t", "u", "t_incomplete"} and found.t.values.tolist() == [1] * 4
 
 
 def test_the_unused_key_of_an_empty_old_group_may_be_anything(tmp_path):

@@ -63,9 +63,14 @@ def is_running(text: object) -> bool:
     return found is not None and found[1] == _system() and _start_of(int(found[2])) == int(found[3])
 
 
+def is_local(text: object) -> bool:
+    """Whether a result of `owner` names a process of this host."""
+    return str(text).startswith(f"{_system()}-")
+
+
 def has_ended(text: str) -> bool:
     """Whether a result of `owner` names a process of this host that no longer runs."""
-    return text.startswith(f"{_system()}-") and not is_running(text)
+    return is_local(text) and not is_running(text)
 
 
 def new_path(folder: str, target: str) -> str:
