@@ -37,7 +37,7 @@ from fsspec.implementations.memory import MemoryFileSystem
 
 from differential.targets import ALLOCATING, PROGRAMS, STEPS, VALUES, Program, Target, expected
 
-ERRORS = "refusal", "nothing"  # what a reader finds that raises
+ERRORS = "refusal", "nothing"  # the results of a reader that raises
 
 
 def _at_step(number: int, action: Any) -> Any:

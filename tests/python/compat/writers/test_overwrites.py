@@ -88,6 +88,29 @@ def test_a_failed_overwrite_keeps_the_dataset_in_a_bucket(options, tmp_path, is_
     assert sorted(stored) == ["v/c/0", "v/c/1", "v/c/2", "v/zarr.json", "zarr.json"]
 
 
+@pytest.mark.minio
+@pytest.mark.parametrize("library", ["s3fs", "obstore"])
+def test_an_overwrite_in_a_bucket_sends_its_data_once(options, tmp_path, library):  # noqa: F811
+    store = zarr.storage.FsspecStore.from_url(f"s3://data/{tmp_path.name}", options)
+    if library == "obstore":
+        endpoint = options.get("endpoint_url") or options["client_kwargs"]["endpoint_url"]
+        keys = {"access_key_id": options["key"], "secret_access_key": options["secret"]}
+        given = {"prefix": tmp_path.name, "client_options": {"allow_http": True}} | keys
+        store = zarr.storage.ObjectStore(obstore.store.S3Store("data", endpoint=endpoint, **given))
+    OLD.to_zarr(store)
+    values, sent, usual = np.random.default_rng(0).random(2**17), [], type(store).set
+
+    async def counting(self, key, value, *args, **more):
+        sent.append(len(value))
+        await usual(self, key, value, *args, **more)
+
+    with pytest.MonkeyPatch.context() as patch:
+        patch.setattr(type(store), "set", counting)
+        overwrite(series(values), store)
+    assert values.nbytes / 2 < sum(sent) < 1.2 * values.nbytes
+    np.testing.assert_array_equal(xr.open_zarr(store).v, values)
+
+
 @either_timing
 @pytest.mark.parametrize("zarr_format", [2, 3])
 def test_an_overwrite_of_a_group_leaves_its_siblings(zarr_format, is_deferred):
