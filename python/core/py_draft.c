@@ -94,6 +94,21 @@ prepare_staging(PyObject *, PyObject *args)
     return status == TESS_OK ? Py_NewRef(Py_None) : tsi_py_raise(status, error.text);
 }
 
+static PyObject *
+inherit_permissions(PyObject *, PyObject *args)
+{
+    const char *fresh = NULL;
+    const char *old = NULL;
+    const char *document = NULL;
+    if (!PyArg_ParseTuple(args, "yyy:inherit_permissions", &fresh, &old, &document)) {
+        return NULL;
+    }
+    PyThreadState *state = PyEval_SaveThread();
+    tsi_permissions_inherit_tree(fresh, old, document);
+    PyEval_RestoreThread(state);
+    return Py_NewRef(Py_None);
+}
+
 // Takes a descriptor, or a path as bytes.
 static PyObject *
 file_version(PyObject *, PyObject *file)
@@ -145,6 +160,9 @@ PyMethodDef tsi_py_draft_methods[] = {
     {"prepare_staging", prepare_staging, METH_VARARGS,
      "prepare_staging(folder, target, /)\n--\n\n"
      "Fail if the target is write-protected, and close the folder to those who may not read it."},
+    {"inherit_permissions", inherit_permissions, METH_VARARGS,
+     "inherit_permissions(fresh, old, document, /)\n--\n\n"
+     "Give a tree the permissions of an old directory, and its files those of the document."},
     {"publish_file", publish_file, METH_VARARGS,
      "publish_file(temporary, path, is_durable, /)\n--\n\n"},
     {NULL, NULL, 0, NULL},

@@ -10,7 +10,10 @@ import sys
 import numpy as np
 import pytest
 import tessera.array as da
+import xarray as xr
 from test_store_program import in_a_room  # noqa: F401
+
+pytestmark = pytest.mark.filterwarnings("ignore:Consolidated metadata")
 
 WRITERS = {
     "a.npy": lambda x: x.to_npy("a.npy"),
@@ -19,6 +22,9 @@ WRITERS = {
     "stack": lambda x: da.to_npy_stack("stack", x),
     "a.zarr": lambda x: x.to_zarr("a.zarr", overwrite=True),
     "a.zip": lambda x: x.to_zarr("a.zip", "v", overwrite=True),
+    "a.h5": lambda x: x.to_hdf5("a.h5", f"v{x.size}"),
+    "a.nc": lambda x: xr.Dataset({"v": ("t", x)}).to_netcdf("a.nc"),
+    "dataset.zarr": lambda x: xr.Dataset({"v": ("t", x)}).to_zarr("dataset.zarr", mode="w"),
 }
 
 
@@ -89,7 +95,7 @@ def test_a_new_target_follows_the_umask(write):
 PROTECTED = """
 import pytest, tessera.array as da, test_permissions as t
 for write in *t.WRITERS.values(), lambda x: x.to_zarr("a.zarr", region=slice(4)):
-    with pytest.raises(OSError, match="Permission denied"):
+    with pytest.raises(OSError, match="Permission denied|write-protected"):
         write(da.full(4, 2.0, chunks=2))
 """
 

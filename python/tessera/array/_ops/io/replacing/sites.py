@@ -35,6 +35,13 @@ def _is_document(key: str) -> bool:
     return key.rpartition("/")[2] in DOCUMENTS
 
 
+def _inherit_permissions(new: str, old: str) -> None:
+    """Pass those of a group or an array on to its successor. Its document stands for its files."""
+    paths = (f"{old}/{name}" for name in ("zarr.json", ".zarray", ".zgroup"))
+    document = next(filter(os.path.exists, paths), f"{old}/zarr.json")
+    _core.inherit_permissions(*map(os.fsencode, (new, old, document)))
+
+
 class Site(abc.ABC):
     """The folder `path` of a store of zarr-python. Other folders are named relative to it."""
 
@@ -113,13 +120,16 @@ class Directory(Site):
             os.rename(self._path(source, name), self._path(target, name))
 
     def prepare(self, stage: str, incoming: str, outgoing: str, *, keeps: bool) -> None:
+        _inherit_permissions(self._path(stage, incoming), self._path())
         for name in self._members(""):
             old, new = self._path(name), self._path(stage, incoming, name)
             if os.path.islink(old):
                 continue
             if not os.access(old, os.W_OK):
                 raise PermissionError(errno.EACCES, "to_zarr: the target is write-protected", old)
-            if os.path.exists(new) and os.path.isdir(new) == os.path.isdir(old):
+            if os.path.isdir(new) and os.path.isdir(old):
+                _inherit_permissions(new, old)
+            elif os.path.isfile(new) and os.path.isfile(old):
                 with contextlib.suppress(OSError):  # a file system may have no permissions
                     shutil.copymode(old, new)
         for name in ARRIVING, outgoing:
