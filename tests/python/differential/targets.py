@@ -87,8 +87,13 @@ class Steps:
                 self.take(event)
 
     def _before(self, owner: Any, name: str) -> None:
+        def call(*args: Any, **more: Any) -> Any:
+            with self._lock:  # fsspec's file system in memory is not thread-safe
+                self.take(name)
+                return usual(*args, **more)
+
         usual = getattr(owner, name)
-        setattr(owner, name, lambda *args, **more: self.take(name) or usual(*args, **more))
+        setattr(owner, name, call)
 
     def install(self, room: str) -> None:
         self.room = room

@@ -155,8 +155,8 @@ def _sync(request: Awaitable[Any]) -> Any:
     return import_module("zarr.core.sync").sync(request)
 
 
-def _for_each(request: Callable[[str], Awaitable[Any]], keys: Iterable[str]) -> None:
-    """Make a request for each key. None of them is still running when this raises."""
+def _for_each(request: Callable[[str], Awaitable[Any]], keys: Iterable[str], width: int) -> None:
+    """Make a request for each key, `width` at a time. All have ended when this raises."""
     remaining = iter(keys)
     failures: list[Exception] = []
 
@@ -168,7 +168,7 @@ def _for_each(request: Callable[[str], Awaitable[Any]], keys: Iterable[str]) -> 
             failures.append(error)
 
     async def together() -> None:
-        await import_module("asyncio").gather(*(work() for _ in range(REQUESTS_MAX)))
+        await import_module("asyncio").gather(*(work() for _ in range(width)))
 
     _sync(together())
     if failures:
@@ -179,6 +179,11 @@ class Prefix(Site):
     """Objects are copied, by the server if it can. The stage stays whole until the commit ends."""
 
     _server_copies: bool | None = None
+
+    @property
+    def _width(self) -> int:
+        """fsspec's file system in memory is not thread-safe."""
+        return 1 if self.objects.root.startswith("memory://") else REQUESTS_MAX
 
     def _key(self, *parts: str) -> str:
         return "/".join(filter(None, (self.path, *parts)))
@@ -235,10 +240,12 @@ class Prefix(Site):
         if self._server_copies is None:
             self._server_copies = self._can_server_copy(stage)
         copy = self._copy_on_server if self._server_copies else self._copy_here
-        _for_each(lambda key: copy(self._key(source, key), self._key(target, key)), keys)
+        _for_each(
+            lambda key: copy(self._key(source, key), self._key(target, key)), keys, self._width
+        )
 
     def _remove(self, keys: Iterable[str]) -> None:
-        _for_each(lambda key: self.store.delete(self._key(key)), keys)
+        _for_each(lambda key: self.store.delete(self._key(key)), keys, self._width)
 
     def prepare(self, stage: str, incoming: str, outgoing: str, *, keeps: bool) -> None:
         old = self._contents("")  # which may raise, and must do so before the commit
