@@ -316,7 +316,7 @@ merge_object(struct writer *writer, const struct tsi_objects *objects,
         status = status == TESS_OK && !hold.is_missing ? get_old(writer, objects, &get) : status;
         writer->old =
             get.is_missing ? (struct tsi_span){0} : (struct tsi_span){get.into, get.bytes};
-        // Servers have no conditional removal.
+        // Many servers ignore the condition of a removal.
         writer->keeps_fill =
             layout->keeps_fill || (tsi_backend_of(&layout->location)->is_remote && !get.is_missing);
         status = status == TESS_OK ? make_object(writer, walk, key, object) : status;
@@ -327,15 +327,6 @@ merge_object(struct writer *writer, const struct tsi_objects *objects,
         }
     }
     return status;
-}
-
-static tess_status
-put_object(const struct tsi_objects *objects, const char *key, struct tsi_span object,
-           struct tsi_error *error)
-{
-    return objects->location->fence != 0 && tsi_backend_of(objects->location)->is_remote
-               ? tsi_server_fence_put(objects, key, object, error)
-               : tsi_objects_put(objects, key, object, "", error);
 }
 
 // An object at the array's end is merged too, since the array may have grown by now.
@@ -355,7 +346,8 @@ write_object(struct writer *writer, const struct tsi_objects *objects,
         writer->old = (struct tsi_span){0};
         writer->keeps_fill = layout->keeps_fill;
         status = make_object(writer, walk, key, &object);
-        status = status == TESS_OK ? put_object(objects, key, object, writer->error) : status;
+        status =
+            status == TESS_OK ? tsi_server_fence_put(objects, key, object, writer->error) : status;
     }
     *bytes += object.bytes;
     return status == TESS_OK && layout->write_id != 0

@@ -25,6 +25,12 @@ def failure(code, more=""):
     return f"<Error><Code>{code}</Code>{more}</Error>".encode()
 
 
+def size_of(path):
+    with contextlib.suppress(FileNotFoundError):
+        return path.stat().st_size
+    return 0
+
+
 class Handler(BaseHTTPRequestHandler):
     protocol_version = "HTTP/1.1"
     disable_nagle_algorithm = True
@@ -120,8 +126,9 @@ class Handler(BaseHTTPRequestHandler):
         rows = [
             f"<CommonPrefixes><Prefix>{name}</Prefix></CommonPrefixes>"
             if name.endswith("/")
-            else f"<Contents><Key>{name}</Key></Contents>"
-            for name in (urllib.parse.quote_plus(n, "/") if is_encoded else escape(n) for n in page)
+            else f"<Contents><Key>{name}</Key><Size>{size_of(bucket / key)}</Size></Contents>"
+            for key in page
+            for name in [urllib.parse.quote_plus(key, "/") if is_encoded else escape(key)]
         ]
         rows.append("<EncodingType>url</EncodingType>" if is_encoded else "")
         rows.append(f"<IsTruncated>{str(page != names).lower()}</IsTruncated>")
@@ -145,6 +152,43 @@ class Handler(BaseHTTPRequestHandler):
             path.with_name(".new").write_bytes(content)
             path.with_name(".new").rename(path)
         return 200
+
+    def delete(self, path):
+        """Removes the object if the request's condition holds, and returns the status."""
+        with self.server.lock:
+            if not path.is_file():
+                return self.server.code_of_missing
+            if "If-Match" in self.headers:
+                if self.server.code_of_conditions:
+                    return self.server.code_of_conditions
+                if self.headers["If-Match"] != hashlib.sha256(path.read_bytes()).hexdigest():
+                    return 412
+            path.unlink()
+        return 204
+
+    def delete_many(self, bucket):
+        keys = [one.text for one in ElementTree.fromstring(self.content).findall(".//{*}Key")]
+        if len(keys) > 1000:
+            return 400, failure("MalformedXML")
+        for key in keys:
+            (bucket / key).unlink(missing_ok=True)
+        told = [] if b"<Quiet>true" in self.content else keys
+        rows = "".join(f"<Deleted><Key>{escape(key)}</Key></Deleted>" for key in told)
+        return 200, f"<DeleteResult>{rows}</DeleteResult>".encode()
+
+    def copy(self, path):
+        """The answer to CopyObject or UploadPartCopy."""
+        name = urllib.parse.unquote(self.headers["x-amz-copy-source"]).removeprefix("/")
+        if not (source := self.server.root / name).is_file():
+            return 404, failure("NoSuchKey")
+        content = source.read_bytes()
+        if "uploadId" not in self.query:
+            return self.put(path, content), b"<CopyObjectResult/>"
+        first, last = self.headers["x-amz-copy-source-range"].removeprefix("bytes=").split("-")
+        part = content[int(first) : int(last) + 1]
+        self.server.uploads[self.query["uploadId"]][int(self.query["partNumber"])] = part
+        tag = f"<ETag>&quot;{md5_of(part)}&quot;</ETag>"
+        return 200, f"<CopyPartResult>{tag}</CopyPartResult>".encode()
 
     def complete(self, path, parts):
         listed = ElementTree.fromstring(self.content).findall("{*}Part")
@@ -198,22 +242,25 @@ class Handler(BaseHTTPRequestHandler):
             self.answer(fault, headers={"Location": f"{server.moved_to}/moved"})
         elif fault == "silent":
             self.close_connection = True
+        elif "x-amz-copy-source" in self.headers:
+            self.answer(*self.copy(path))
         elif is_checked and self.headers["Content-MD5"] != (
             None if "uploads" in self.query else md5_of(self.content)
         ):
             self.answer(400, failure("BadDigest"))
         elif self.query.keys() & {"uploads", "uploadId"}:
             self.answer(*self.upload(path))
+        elif "delete" in self.query:
+            self.answer(*self.delete_many(path))
         elif "list-type" in self.query:
             self.send_listing(path)
         elif self.command == "PUT":
             tags = {"ETag": hashlib.sha256(self.content).hexdigest()} if is_other else {}
             self.answer(self.put(path, self.content), headers=tags)
+        elif self.command == "DELETE":
+            self.answer(self.delete(path))
         elif not path.is_file():
             self.answer(server.code_of_missing)
-        elif self.command == "DELETE":
-            path.unlink()
-            self.answer(204)
         else:
             self.send_object(path.read_bytes(), fault)
 

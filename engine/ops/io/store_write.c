@@ -17,7 +17,6 @@
 #include "engine/ops/io/source.h"
 #include "engine/ops/io/store.h"
 #include "engine/ops/io/store_missing.h"
-#include "engine/storage/backend/url.h"
 #include "engine/storage/netcdf/netcdf4.h"
 #include "engine/storage/zarr/storing.h"
 
@@ -131,7 +130,7 @@ check_packing(tess_array *x, const struct tsi_codecs *codecs)
 }
 
 static tess_array *
-write_chunks(tess_array *x, tess_storing *storing, bool is_copy)
+write_chunks(tess_array *x, tess_storing *storing)
 {
     if (x->status != TESS_OK) {
         return x;
@@ -150,7 +149,7 @@ write_chunks(tess_array *x, tess_storing *storing, bool is_copy)
     struct tsi_recipe recipe = {0};
     tsi_store_put_excerpt(&recipe, grid.ndim, storing->start, NULL);
     tsi_layout_pass(&recipe, layout);
-    const bool resumes = storing->resume.expression != 0 && !is_copy;
+    const bool resumes = storing->resume.expression != 0;
     const struct tsi_grid units =
         resumes ? (struct tsi_grid){1, {tsi_axis_regular(tsi_grid_chunk_count(&grid), 1)}}
                 : tsi_call_units(&grid);
@@ -215,7 +214,7 @@ begin(tess_array *x, const char *location, const char *name, const tess_store_op
                 "NetCDF");
     }
     if (status == TESS_OK) {
-        tess_array *bytes = write_chunks(make_independent(x, storing, &own), storing, false);
+        tess_array *bytes = write_chunks(make_independent(x, storing, &own), storing);
         tsi_store_watch_write(x->session);
         status = bytes->status == TESS_OK ? tsi_storing_start(storing, &error) : TESS_OK;
         tsi_store_watch(NULL);
@@ -256,31 +255,6 @@ tess_array *(tess_store_begin)(tess_array *x, const char *location, const char *
     return bytes;
 }
 
-// Copies an array from its temporary name on a server over the one that it replaces.
-static tess_status
-copy_into_place(tess_session *session, tess_storing *storing, struct tsi_error *error)
-{
-    struct tsi_layout staged = storing->entry->layout;
-    struct tsi_builder builder;
-    tess_array *bytes = NULL;
-    tess_status status = TESS_OK;
-    staged.witness = tsi_zarr_document_key(&storing->node);
-    if (tsi_builder_begin_in(&builder, session, "store")) {
-        tess_array *x = tsi_store_read_chunks(session, &staged, (tess_chunks){0});
-        status = x->status == TESS_OK ? tsi_storing_clear(storing, error) : TESS_OK;
-        bytes = status == TESS_OK ? write_chunks(x, storing, true)
-                                  : tsi_store_fail(session, status, error);
-    }
-    bytes = tsi_builder_end(&builder, bytes);
-    uint64_t stored_bytes = 0;
-    if (status == TESS_OK &&
-        (status = (tess_compute)(bytes, &stored_bytes, sizeof stored_bytes)) != TESS_OK) {
-        tsi_error_set(error, status, "%s", tess_session_error(session));
-    }
-    tess_array_free(bytes);
-    return status;
-}
-
 tess_status(tess_store_commit)(tess_session *session, tess_storing *storing)
 {
     struct tsi_error error;
@@ -288,24 +262,15 @@ tess_status(tess_store_commit)(tess_session *session, tess_storing *storing)
         return tsi_store_report(session, "store",
                                 tsi_error_set(&error, TESS_EINVAL, "`storing` is NULL"), &error);
     }
-    const bool copies = tsi_backend_of(&storing->location)->is_remote && !storing->is_committed &&
-                        storing->mode == TESS_STORE_REPLACE && storing->fresh[0] != '\0';
     tsi_store_watch_write(session);
     tess_status status = tsi_storing_close_fence(storing, &error);
     status =
         status == TESS_OK && !storing->is_committed ? tsi_resume_seal(storing, &error) : status;
-    status = status == TESS_OK && copies ? copy_into_place(session, storing, &error) : status;
     tsi_affinity_choose(session != NULL ? &session->processors : NULL); // threads remove old files
     status = status == TESS_OK ? tsi_storing_commit(storing, &error) : status;
     tsi_affinity_choose(NULL);
     tsi_store_watch(NULL);
     storing->is_committed = true;
-    if (status != TESS_OK && storing->keeps_scratch) {
-        tsi_error_prefix(&error,
-                         "the overwrite failed after it began to remove the old array; the only "
-                         "complete copy of the new one is '%.*s/%s'",
-                         (int)tsi_url_length(storing->root), storing->root, storing->fresh);
-    }
     return tsi_store_report(session, "store", in_store(storing, status, &error), &error);
 }
 

@@ -1,10 +1,12 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// A range counts only if the server says that it is the one that was asked for, and sends all of
-// it. A server that knows no ranges sends the whole object, of which the range is taken.
+// A range counts only if the server says that it is the one that was asked for, or its beginning.
+// The rest is then requested. A server that knows no ranges sends the whole object, of which the
+// range is taken. Some know only ranges with a start, which the size of the object provides.
 
 #include "engine/storage/backend/answer.h"
 
+#include <inttypes.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -26,6 +28,12 @@ enum {
 // A body that nobody wants is read so far, to keep the connection.
 #define UNWANTED_BYTES_MAX 65536
 
+// A result may list a thousand keys, and an error after them.
+#define RESULT_BYTES_MAX ((uint64_t)16 << 20)
+
+// To skip more than this takes longer than to request the range on a new connection.
+#define SKIPPED_BYTES_MAX ((uint64_t)256 << 10)
+
 // An object is read so far to find its end, which bounds the time that an endless body takes.
 #define COUNTED_BYTES_MAX ((uint64_t)2 << 30)
 
@@ -46,30 +54,93 @@ brings_object(const struct tsi_answer *answer)
     return answer->get != NULL && (answer->code == WHOLE || answer->code == PARTIAL);
 }
 
+#define WRONG_RANGE "the server sent the wrong range"
+
+static uint64_t
+mark_of(const struct tsi_get *get)
+{
+    const uint64_t words[] = {get->object_bytes, get->version != 0 ? get->version : get->date};
+    return tsi_checksum(words, sizeof words);
+}
+
+// Has the range requested again by its offsets, except for what is kept.
+static void
+continue_range(struct tsi_answer *answer)
+{
+    const struct tsi_get *get = answer->get;
+    answer->plan.progress = (struct tsi_answer_progress){
+        .is_placed = true,
+        .offset = get->offset < 0 ? get->object_bytes - get->bytes : (uint64_t)get->offset,
+        .kept_bytes = answer->kept_bytes,
+        .object_mark = mark_of(get)};
+    answer->has_new_plan = true;
+    refuse(answer, TESS_RUNNING, "the rest of the range has to be requested");
+}
+
+// The server sends the bytes from `first` up to `end`.
+static void
+check_piece(struct tsi_answer *answer, uint64_t first, uint64_t end)
+{
+    struct tsi_get *get = answer->get;
+    const struct tsi_answer_progress *progress = &answer->plan.progress;
+    const uint64_t size = get->object_bytes;
+    const uint64_t suffix_offset = size > get->bytes ? size - get->bytes : 0;
+    const uint64_t offset = get->offset < 0 ? suffix_offset : (uint64_t)get->offset;
+    if (first != offset + progress->kept_bytes || end - offset > get->bytes) {
+        if (get->offset < 0 && size >= get->bytes && !progress->is_placed) {
+            continue_range(answer);
+        } else {
+            refuse(answer, TESS_RUNNING, WRONG_RANGE);
+        }
+        return;
+    }
+    answer->kept_bytes = progress->kept_bytes;
+    answer->told_bytes = end - offset;
+    if (size != 0 && size - offset < get->bytes && get->may_be_short) {
+        get->bytes = size - offset;
+    } else if (size != 0 && size - offset < get->bytes) {
+        refuse(answer, TESS_EFORMAT, TOO_SHORT);
+    }
+}
+
 // `range` is "bytes 5-9/20", or "bytes 5-9/*".
 static void
 check_range(struct tsi_answer *answer, const char *range)
 {
     struct tsi_get *get = answer->get;
+    struct tsi_answer_progress *progress = &answer->plan.progress;
     if (!tsi_answer_asks_range(answer) || range == NULL || strncmp(range, "bytes ", 6) != 0) {
-        refuse(answer, TESS_RUNNING, "the server sent the wrong range");
+        refuse(answer, TESS_RUNNING, WRONG_RANGE);
         return;
     }
     char *rest = NULL;
     const uint64_t first = strtoull(range + 6, &rest, 10);
     const uint64_t end = *rest == '-' ? strtoull(rest + 1, &rest, 10) + 1 : 0;
     const uint64_t size = *rest == '/' ? strtoull(rest + 1, NULL, 10) : 0;
-    const bool is_placed =
-        end > first && (get->offset < 0 ? end == size : first == (uint64_t)get->offset);
     get->object_bytes = size;
-    if (is_placed && end == size && end - first < get->bytes && get->may_be_short) {
-        get->bytes = end - first;
-    } else if (is_placed && end == size && end - first < get->bytes &&
-               (get->offset >= 0 || first == 0)) {
-        refuse(answer, TESS_EFORMAT, TOO_SHORT);
-    } else if (!is_placed || end - first != get->bytes) {
-        refuse(answer, TESS_RUNNING, "the server sent the wrong range");
+    if (end <= first || (end > size && (size != 0 || get->offset < 0))) {
+        refuse(answer, TESS_RUNNING, WRONG_RANGE);
+    } else if (progress->is_placed && progress->object_mark != mark_of(get)) {
+        *progress = (struct tsi_answer_progress){};
+        refuse(answer, TESS_RUNNING, "it has changed between the parts of a range");
+    } else {
+        check_piece(answer, first, end);
     }
+}
+
+const char *
+tsi_answer_range(const struct tsi_answer *answer, char text[TSI_ANSWER_RANGE_MAX])
+{
+    const struct tsi_get *get = answer->get;
+    const struct tsi_answer_progress *progress = &answer->plan.progress;
+    const uint64_t offset = progress->is_placed ? progress->offset : (uint64_t)get->offset;
+    if (get->offset < 0 && !progress->is_placed) {
+        snprintf(text, TSI_ANSWER_RANGE_MAX, "-%zu", get->bytes);
+    } else {
+        snprintf(text, TSI_ANSWER_RANGE_MAX, "%" PRIu64 "-%" PRIu64, offset + progress->kept_bytes,
+                 offset + get->bytes - 1);
+    }
+    return text;
 }
 
 bool
@@ -125,12 +196,17 @@ place_range(struct tsi_answer *answer, int64_t length)
 {
     const struct tsi_get *get = answer->get;
     const uint64_t bytes = length >= 0 ? (uint64_t)length : answer->plan.object_bytes;
+    answer->plan.progress.kept_bytes = 0;
     if (length >= 0 && get->offset > length) {
         refuse(answer, TESS_EFORMAT, TOO_SHORT);
     } else if (get->offset >= 0) {
         answer->skip_bytes = (uint64_t)get->offset;
     } else if (length < 0 && bytes == 0) {
         answer->is_counting = true;
+    } else if (length >= 0 && bytes > get->bytes + SKIPPED_BYTES_MAX &&
+               !answer->plan.progress.is_placed) {
+        answer->plan.omits_range = false;
+        continue_range(answer);
     } else if (bytes > get->bytes) {
         answer->skip_bytes = bytes - get->bytes;
     }
@@ -222,6 +298,18 @@ keep_document(struct tsi_answer *answer, struct tsi_span body)
     }
 }
 
+// The result of a deletion may have an error beyond what is kept of the document.
+static void
+look_for_error(struct tsi_answer *answer, struct tsi_span body)
+{
+    static const char tag[] = "<Error>";
+    size_t *count = &answer->error_letters;
+    for (size_t i = 0; i < body.bytes && !answer->has_error; i++) {
+        *count = body.data[i] == (unsigned char)tag[*count] ? *count + 1 : body.data[i] == '<';
+        answer->has_error = *count == strlen(tag);
+    }
+}
+
 bool
 tsi_answer_take(struct tsi_answer *answer, struct tsi_span body)
 {
@@ -230,7 +318,10 @@ tsi_answer_take(struct tsi_answer *answer, struct tsi_span body)
     if (!brings_object(answer) || answer->is_listing) {
         keep_document(answer, body);
     }
-    if (!brings_object(answer)) {
+    if (answer->result != NULL) {
+        look_for_error(answer, body);
+        answer->is_enough = answer->seen_bytes > RESULT_BYTES_MAX;
+    } else if (!brings_object(answer)) {
         answer->is_enough = answer->seen_bytes > UNWANTED_BYTES_MAX;
     } else if (answer->is_counting) {
         if (answer->seen_bytes > COUNTED_BYTES_MAX) {
@@ -261,6 +352,9 @@ note_element(void *context, const char *path, const char *text)
         snprintf(answer->cause, sizeof answer->cause, "%.*s", (int)strspn(text, LETTERS), text);
     } else if (strcmp(name, "Region") == 0 && answer->region[0] == '\0') {
         note_region(answer, text);
+    } else if (answer->is_copy && text != nullptr && strcmp(name, "ETag") == 0 &&
+               strlen(text) < sizeof answer->tag) {
+        memcpy(answer->tag, text, strlen(text) + 1);
     }
     return TESS_OK;
 }
@@ -304,6 +398,20 @@ is_about_credentials(const struct tsi_answer *answer)
            is_cause(answer, "InvalidAccessKeyId");
 }
 
+// A server that does not know copies stores the empty request. An upload whose completion has met a
+// conflict must start again.
+static enum tsi_retry_kind
+classify(const struct tsi_answer *answer, bool is_cut_short)
+{
+    if (is_cut_short) {
+        return answer->is_copy && answer->seen_bytes == 0 ? TSI_RETRY_PERMANENT
+                                                          : TSI_RETRY_TRANSIENT;
+    }
+    return answer->result != NULL && is_cause(answer, "ConditionalRequestConflict")
+               ? TSI_RETRY_PERMANENT
+               : tsi_retry_classify(answer->code, answer->cause, strlen(answer->cause));
+}
+
 // Of an answer without an object. S3 names the cause, by which a key that is not there is told from
 // a bucket that is not, and from credentials that have expired.
 static tess_status
@@ -332,7 +440,7 @@ judge_code(struct tsi_answer *answer, struct tsi_error *error)
         return tsi_error_set(error, TESS_EFORMAT, TOO_SHORT);
     }
     const bool is_cut_short = is_success && length == 0 && hides_failure(answer);
-    answer->kind = is_cut_short ? TSI_RETRY_TRANSIENT : tsi_retry_classify(code, cause, length);
+    answer->kind = classify(answer, is_cut_short);
     answer->has_bad_credentials = code == UNAUTHORIZED || is_about_credentials(answer);
     const bool is_denied = code == FORBIDDEN || is_access_denied || answer->has_bad_credentials;
     return tsi_error_set(error,
@@ -373,10 +481,16 @@ tsi_answer_end(struct tsi_answer *answer, const char *trouble, struct tsi_error 
         answer->plan.object_bytes = 0;
         return tsi_error_set(error, TESS_RUNNING, "its size has changed");
     }
+    if (answer->code == PARTIAL && answer->kept_bytes != answer->told_bytes) {
+        return tsi_error_set(error, TESS_RUNNING, "the server sent %s than the range",
+                             answer->kept_bytes < answer->told_bytes ? "less" : "more");
+    }
+    if (answer->code == PARTIAL && answer->kept_bytes < get->bytes) {
+        continue_range(answer);
+        return tsi_error_set(error, answer->refusal, "%s", answer->reason);
+    }
     if (get->is_range && answer->kept_bytes < get->bytes && !(get->may_be_short && get->is_whole)) {
-        return answer->code == PARTIAL
-                   ? tsi_error_set(error, TESS_RUNNING, "the server sent less than the range")
-                   : tsi_error_set(error, TESS_EFORMAT, TOO_SHORT);
+        return tsi_error_set(error, TESS_EFORMAT, TOO_SHORT);
     }
     get->bytes = answer->kept_bytes;
     get->is_missing = false;

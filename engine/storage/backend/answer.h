@@ -15,6 +15,14 @@ struct tsi_answer_plan {
     bool omits_range;
     bool ignores_encoding; // its Content-Encoding is no compression
     uint64_t object_bytes; // as counted in an earlier answer without a length; 0: not known
+    // A range whose place an earlier answer has shown is requested by its offsets. What has arrived
+    // of it is kept, as long as the object stays the same.
+    struct tsi_answer_progress {
+        bool is_placed;
+        uint64_t offset;
+        size_t kept_bytes;
+        uint64_t object_mark; // of its size, and its ETag or date
+    } progress;
 };
 
 // The status and the headers of an answer. A header that is not there is NULL.
@@ -36,7 +44,8 @@ struct tsi_answer {
     bool is_listing;
     const unsigned char
         *expected;      // NULL, or what the object is compared with instead of being kept
-    const char *result; // NULL, or an element that the answer to a POST must have
+    const char *result; // NULL, or an element that the answer to a change must have
+    bool is_copy;
     bool forbidden_is_missing;
     // Not TESS_OK if the request was redirected to something else than its object. An answer that
     // this is missing then fails so.
@@ -52,6 +61,7 @@ struct tsi_answer {
     uint64_t seen_bytes;
     size_t kept_bytes;
     size_t room_bytes;
+    size_t told_bytes;   // that are kept after all of a partial answer
     bool is_enough;      // the rest of the body does not matter
     tess_status refusal; // of what has come so far
     const char *reason;
@@ -62,6 +72,7 @@ struct tsi_answer {
     size_t document_bytes;
     // Whether the document has the elements Error and `result`, and the word in its element Code.
     bool has_error;
+    size_t error_letters; // of a tag <Error>, with which the body ends so far
     bool has_result;
     char cause[64];
 };
@@ -70,6 +81,10 @@ struct tsi_answer {
 // to tsi_answer_take().
 bool tsi_answer_asks_range(const struct tsi_answer *answer);
 bool tsi_answer_is_decoded(const struct tsi_answer *answer);
+
+// The value of the Range header, after "bytes=".
+#define TSI_ANSWER_RANGE_MAX 48
+const char *tsi_answer_range(const struct tsi_answer *answer, char text[TSI_ANSWER_RANGE_MAX]);
 
 void tsi_answer_begin(struct tsi_answer *answer, const struct tsi_answer_head *head);
 

@@ -32,6 +32,7 @@ enum tsi_backend_id { TSI_BACKENDS(TSI_BACKEND_ID) TSI_BACKEND_COUNT };
 
 #define TSI_OBJECTS_ATTEMPTS_MAX 20
 #define TSI_OBJECTS_GETS_MAX 64
+#define TSI_OBJECTS_REMOVALS_MAX 1000 // in one request
 #define TSI_OBJECTS_TAG_MAX 128
 // An object above this size may be written in parts, of which so many are under way at once.
 #define TSI_OBJECTS_PART_BYTES_MIN ((uint64_t)5 << 20)
@@ -172,7 +173,7 @@ struct tsi_backend {
     tess_status (*put)(const struct tsi_objects *objects, const char *key, struct tsi_span content,
                        const char *tag, struct tsi_error *error);
 
-    // Removes at most TSI_OBJECTS_GETS_MAX objects, if they exist. A remote backend that has `put`
+    // Removes the objects, if they exist. A remote backend that has `put`
     // needs this too.
     tess_status (*remove)(const struct tsi_objects *objects, const char *const *keys, int count,
                           struct tsi_error *error);

@@ -50,8 +50,8 @@ static struct {
 } regions[REGIONS_MAX];
 static size_t next_region;
 
-static bool
-is_s3(const char *url)
+bool
+tsi_bucket_is_s3(const char *url)
 {
     return strncmp(url, S3, strlen(S3)) == 0;
 }
@@ -192,9 +192,9 @@ tsi_bucket_choose(const char *url, struct tsi_bucket_options options,
                 .profile = is_same(options.profile, "") ? NULL : options.profile}};
     const bool has_options = !are_same(&given.aws, &(struct tsi_aws_settings){.profile = NULL});
     const bool is_google =
-        tsi_url_in_bucket(url) != NULL && !is_s3(url) &&
+        tsi_url_in_bucket(url) != NULL && !tsi_bucket_is_s3(url) &&
         are_same(&given.aws, &(struct tsi_aws_settings){.profile = options.profile});
-    if (has_options && (!(is_s3(url) || is_google) ||
+    if (has_options && (!(tsi_bucket_is_s3(url) || is_google) ||
                         (given.aws.s3.access_key == NULL) != (given.aws.s3.secret_key == NULL))) {
         return tsi_error_set(error, TESS_EINVAL,
                              "options of S3 need an s3:// address, and a secret with a key");
@@ -208,7 +208,7 @@ tsi_bucket_choose(const char *url, struct tsi_bucket_options options,
                             : tsi_environment_copy(&arena);
     choice->endpoint = mark_of_endpoint(given.aws.s3.endpoint);
     tess_status status = given.environment == NULL ? no_memory(error)
-                         : is_s3(url)              ? resolve_endpoint(&arena, &given, choice, error)
+                         : tsi_bucket_is_s3(url)   ? resolve_endpoint(&arena, &given, choice, error)
                                                    : TESS_OK;
     if (status == TESS_OK) {
         tsi_lock_take(TSI_LOCK_URLS);
@@ -275,7 +275,7 @@ find_given(struct tsi_arena *arena, const char *url, struct tsi_bucket_choice ch
     struct given given = {.environment = NULL};
     struct given chosen = {.environment = NULL};
     size_t longest = 0;
-    if (tsi_bucket_has_options(choice) && is_s3(url)) {
+    if (tsi_bucket_has_options(choice) && tsi_bucket_is_s3(url)) {
         take_variables(choice, &given.aws);
     }
     tsi_lock_take(TSI_LOCK_URLS);
@@ -440,8 +440,8 @@ tsi_bucket_resolve(struct tsi_arena *arena, const char *url, struct tsi_bucket_c
         return TESS_OK;
     }
     const tess_status status =
-        is_s3(url) ? resolve_s3(arena, url, choice, given, is_anonymous, server, error)
-                   : resolve_google(arena, given, is_anonymous, server, error);
+        tsi_bucket_is_s3(url) ? resolve_s3(arena, url, choice, given, is_anonymous, server, error)
+                              : resolve_google(arena, given, is_anonymous, server, error);
     if (status != TESS_OK) {
         return status;
     }
@@ -457,7 +457,7 @@ tess_status
 tess_s3_configure(const char *prefix, const tess_s3_options *options)
 {
     struct setting setting = {.given.aws.s3 = options != NULL ? *options : (tess_s3_options){0}};
-    if (prefix == NULL || !is_s3(prefix) ||
+    if (prefix == NULL || !tsi_bucket_is_s3(prefix) ||
         (setting.given.aws.s3.access_key == NULL) != (setting.given.aws.s3.secret_key == NULL)) {
         return TESS_EINVAL;
     }

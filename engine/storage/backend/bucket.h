@@ -17,6 +17,8 @@
 // With the final zero.
 #define TSI_BUCKET_REGION_MAX 40
 
+bool tsi_bucket_is_s3(const char *url);
+
 // Whether tess_s3_configure() was given this very address, so that what is above it may be
 // elsewhere.
 bool tsi_bucket_is_configured(const char *url);

@@ -7,6 +7,7 @@
 
 #include "engine/base/checksum.h"
 #include "engine/storage/backend/listing.h"
+#include "engine/storage/backend/removal.h"
 #include "engine/storage/backend/transfer.h"
 #include "engine/storage/backend/upload.h"
 
@@ -23,17 +24,6 @@ get_objects(const struct tsi_objects *objects, struct tsi_get *gets, int count,
     for (int i = 0; i < count; i++) {
         requests[i] = (struct tsi_request){
             .key = gets[i].key, .answer = {.get = &gets[i], .grows = gets[i].into == NULL}};
-    }
-    return tsi_transfer_run(objects, requests, count, error);
-}
-
-static tess_status
-remove_objects(const struct tsi_objects *objects, const char *const *keys, int count,
-               struct tsi_error *error)
-{
-    struct tsi_request requests[TSI_OBJECTS_GETS_MAX];
-    for (int i = 0; i < count; i++) {
-        requests[i] = (struct tsi_request){.key = keys[i]};
     }
     return tsi_transfer_run(objects, requests, count, error);
 }
@@ -61,6 +51,7 @@ get_page(const struct lister *lister, const char *token, struct tsi_listing *pag
     const char *from = tsi_url_escape(arena, token);
     struct tsi_get get = {.key = "listing", .bytes = PAGE_BYTES_MAX};
     struct tsi_request request = {.key = get.key,
+                                  .is_to_bucket = true,
                                   .answer = {.get = &get, .grows = true, .is_listing = true}};
     if (prefix != NULL && from != NULL) {
         request.query = tsi_arena_printf(arena, "%s%s%s%sencoding-type=url&list-type=2&prefix=%s",
@@ -208,5 +199,5 @@ const struct tsi_backend tsi_backend_http = {
     .walk = walk_bucket,
     .survey = survey_bucket,
     .put = tsi_upload_put,
-    .remove = remove_objects,
+    .remove = tsi_removal_run,
 };

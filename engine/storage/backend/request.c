@@ -9,7 +9,9 @@
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
+#include <sys/random.h>
 
+#include "engine/base/checksum.h"
 #include "engine/base/clock.h"
 #include "engine/base/saturate.h"
 #include "engine/storage/backend/signing.h"
@@ -19,6 +21,7 @@
 
 #define REDIRECTS_MAX 10
 #define PLAIN_BUCKETS_MAX 64
+#define GOOGLE_HOST "https://storage.googleapis.com"
 #define MD5_OF_NOTHING "1B2M2Y8AsgTpgAmY7PhCfg=="
 
 enum {
@@ -49,7 +52,8 @@ tsi_request_read_head(struct tsi_request *request)
         tsi_curl.curl_easy_getinfo(request->easy, CURLINFO_RESPONSE_CODE, &code);
         tsi_curl.curl_easy_getinfo(request->easy, CURLINFO_CONTENT_LENGTH_DOWNLOAD_T, &length);
         const char *stored = header_of(request, "x-goog-stored-content-encoding");
-        const struct tsi_answer_head head = {.code = (int)code,
+        // Whatever the status of HeadBucket is, it only says where the request belongs.
+        const struct tsi_answer_head head = {.code = request->asks_region ? MOVED : (int)code,
                                              .length = length,
                                              .range = header_of(request, "Content-Range"),
                                              .tag = header_of(request, "ETag"),
@@ -197,10 +201,13 @@ set_text(CURL *easy, CURLoption option, const char *text)
 static const char *
 method_of(const struct tsi_request *request)
 {
+    if (request->asks_region) {
+        return "HEAD";
+    }
     if (request->answer.get != NULL) {
         return "GET";
     }
-    if (request->answer.result != NULL) {
+    if (request->answer.result != NULL && request->source == NULL) {
         return "POST";
     }
     return request->content.data != NULL ? "PUT" : "DELETE";
@@ -210,7 +217,10 @@ static bool
 set_method(const struct tsi_request *request)
 {
     const struct tsi_get *get = request->answer.get;
-    char range[48];
+    char range[TSI_ANSWER_RANGE_MAX];
+    if (request->asks_region) {
+        return tsi_curl.curl_easy_setopt(request->easy, CURLOPT_NOBODY, 1L) == CURLE_OK;
+    }
     if (get == NULL && request->content.data != NULL) {
         tsi_curl.curl_easy_setopt(request->easy, CURLOPT_POSTFIELDSIZE_LARGE,
                                   (curl_off_t)request->content.bytes);
@@ -219,14 +229,8 @@ set_method(const struct tsi_request *request)
     if (get == NULL) {
         return set_text(request->easy, CURLOPT_CUSTOMREQUEST, method_of(request));
     }
-    if (get->offset < 0) {
-        snprintf(range, sizeof range, "-%zu", get->bytes);
-    } else {
-        snprintf(range, sizeof range, "%" PRId64 "-%" PRIu64, get->offset,
-                 (uint64_t)get->offset + get->bytes - 1);
-    }
     if (tsi_answer_asks_range(&request->answer)) {
-        return set_text(request->easy, CURLOPT_RANGE, range);
+        return set_text(request->easy, CURLOPT_RANGE, tsi_answer_range(&request->answer, range));
     }
     // No encoding is asked for, but libcurl then decodes one that the object is stored with.
     return !tsi_answer_is_decoded(&request->answer) ||
@@ -248,8 +252,8 @@ sign(const struct tsi_request *request, struct tsi_route *route, struct curl_sli
     char hash[TSI_DIGEST_HEX_MAX] = "UNSIGNED-PAYLOAD";
     const struct tsi_sigv4_request what = {method_of(request), request->url, hash, server->region,
                                            keys};
-    return (!server->transfer.signs_content ||
-            tsi_digest_hex(TSI_DIGEST_SHA256, request->content, hash)) &&
+    const struct tsi_span content = request->asks_region ? (struct tsi_span){} : request->content;
+    return (!server->transfer.signs_content || tsi_digest_hex(TSI_DIGEST_SHA256, content, hash)) &&
            tsi_sigv4_sign(&route->arena, &what, headers);
 }
 
@@ -271,42 +275,86 @@ add_checksums(struct tsi_request *request, struct tsi_route *route, struct curl_
 }
 
 static bool
+add_if_given(struct tsi_route *route, struct curl_slist **headers, const char *name,
+             const char *value)
+{
+    return value == NULL || tsi_curl_add_header(&route->arena, headers, name, value);
+}
+
+static bool
+add_headers(struct tsi_request *request, struct tsi_route *route, struct curl_slist **headers)
+{
+    const char *tag = request->tag;
+    const char *type = request->content.data != NULL ? "application/octet-stream" : NULL;
+    return add_if_given(route, headers, tag != NULL && tag[0] == '*' ? "if-none-match" : "if-match",
+                        tag) &&
+           add_if_given(route, headers, "content-type", type) &&
+           add_if_given(route, headers, "x-amz-copy-source", request->source) &&
+           add_if_given(route, headers, "x-amz-copy-source-range", request->source_range) &&
+           add_checksums(request, route, headers);
+}
+
+static bool
 set_headers(struct tsi_request *request, struct tsi_route *route)
 {
     struct curl_slist *headers = NULL;
-    const char *tag = request->tag;
-    return (tag == NULL ||
-            tsi_curl_add_header(&route->arena, &headers,
-                                tag[0] == '*' ? "if-none-match" : "if-match", tag)) &&
-           (request->content.data == NULL ||
-            tsi_curl_add_header(&route->arena, &headers, "content-type",
-                                "application/octet-stream")) &&
-           add_checksums(request, route, &headers) &&
+    return (request->asks_region || add_headers(request, route, &headers)) &&
            (!request->is_signed || sign(request, route, &headers)) &&
            tsi_curl.curl_easy_setopt(request->easy, CURLOPT_HTTPHEADER, headers) == CURLE_OK;
 }
 
-// NULL when memory is out.
+const char *
+tsi_request_bucket_path(struct tsi_arena *arena, const struct tsi_objects *objects, const char *key)
+{
+    const char *path = tsi_url_in_bucket(objects->location->path);
+    return tsi_arena_printf(arena, "%.*s/%s%s%s", (int)tsi_url_length(path), path, objects->prefix,
+                            objects->prefix[0] != '\0' ? "/" : "", key);
+}
+
+// These three return NULL when memory is out.
+static const char *
+bucket_url(struct tsi_route *route)
+{
+    const char *bucket = tsi_url_in_bucket(route->objects->location->path);
+    const char *endpoint = route->server.endpoint;
+    return tsi_arena_printf(&route->arena, "%.*s/%.*s", (int)tsi_url_length(endpoint), endpoint,
+                            route->server.is_virtual ? 0 : (int)strcspn(bucket, "/"), bucket);
+}
+
+// Google caches a public object by its URL, whatever the headers of a request say.
+static const char *
+bypass_cache(struct tsi_route *route, const char *url)
+{
+    const struct tsi_bucket_server *server = &route->server;
+    const bool is_google = server->endpoint != NULL ? server->region == NULL
+                                                    : tsi_url_is_below(server->base, GOOGLE_HOST);
+    if (url == NULL || !is_google) {
+        return url;
+    }
+    uint64_t words[] = {tsi_clock_ns(), 0};
+    (void)!getrandom(&words[1], sizeof words[1], 0);
+    return tsi_arena_printf(&route->arena, "%s?tessera=%016" PRIx64, url,
+                            tsi_checksum(words, sizeof words));
+}
+
 static const char *
 first_url(const struct tsi_request *request, struct tsi_route *route)
 {
     struct tsi_arena *arena = &route->arena;
-    const struct tsi_objects *objects = route->objects;
-    if (request->query == NULL && request->key[0] == '\0' && objects->prefix[0] == '\0') {
-        return route->server.base; // the location is a file
+    const char *prefix = route->objects->prefix;
+    const char *url = route->server.base; // if the location is a file
+    if (request->asks_region) {
+        return bucket_url(route);
     }
-    if (!request->answer.is_listing) {
-        const char *url = tsi_url_join(
-            arena, tsi_url_join(arena, route->server.base, objects->prefix), request->key);
-        return url != NULL && request->query != NULL
-                   ? tsi_arena_printf(arena, "%s?%s", url, request->query)
-                   : url;
+    if (request->is_to_bucket) {
+        url = bucket_url(route);
+    } else if (request->key[0] != '\0' || prefix[0] != '\0') {
+        url = tsi_url_join(arena, tsi_url_join(arena, url, prefix), request->key);
     }
-    const char *bucket = tsi_url_in_bucket(objects->location->path);
-    const char *endpoint = route->server.endpoint;
-    return tsi_arena_printf(arena, "%.*s/%.*s?%s", (int)tsi_url_length(endpoint), endpoint,
-                            route->server.is_virtual ? 0 : (int)strcspn(bucket, "/"), bucket,
-                            request->query);
+    if (url != NULL && request->query != NULL) {
+        return tsi_arena_printf(arena, "%s?%s", url, request->query);
+    }
+    return request->answer.get != NULL ? bypass_cache(route, url) : url;
 }
 
 tess_status
@@ -358,6 +406,7 @@ tsi_request_prepare(struct tsi_request *request, struct tsi_route *route)
         .is_listing = request->answer.is_listing,
         .expected = request->answer.expected,
         .result = request->answer.result,
+        .is_copy = request->source != NULL,
         .forbidden_is_missing =
             route->objects->location->forbidden_is_missing && request->query == NULL,
         .astray_status = is_astray(request, route) ? tsi_objects_doubt(route->objects) : TESS_OK,
@@ -376,7 +425,8 @@ tsi_request_prepare(struct tsi_request *request, struct tsi_route *route)
     tsi_curl.curl_easy_setopt(easy, CURLOPT_WRITEFUNCTION, take_body);
     tsi_curl.curl_easy_setopt(easy, CURLOPT_NOSIGNAL, 1L);
     return set_text(easy, CURLOPT_PROTOCOLS_STR, "http,https") &&
-           tsi_trust_set(easy, &route->server) && set_proxy(request, route) &&
+           tsi_trust_set(easy, &route->server, &request->omits_directory) &&
+           set_proxy(request, route) &&
            set_text(easy, CURLOPT_USERAGENT, "tessera/" TESS_VERSION_TEXT) &&
            set_text(easy, CURLOPT_URL, request->url) && set_headers(request, route) &&
            set_method(request);
@@ -397,6 +447,18 @@ is_in_other_region(const struct tsi_request *request)
     return (answer->code == MOVED || answer->code == TEMPORARY || answer->code == BAD_REQUEST) &&
            request->region != NULL && !request->is_elsewhere && answer->region[0] != '\0' &&
            strcmp(answer->region, request->region) != 0;
+}
+
+// Whether the answer says that the bucket is in another region, but not in which.
+static bool
+hides_region(const struct tsi_request *request)
+{
+    const struct tsi_answer *answer = &request->answer;
+    const bool is_misplaced = answer->code == MOVED ||
+                              strcmp(answer->cause, "IllegalLocationConstraintException") == 0 ||
+                              strcmp(answer->cause, "AuthorizationHeaderMalformed") == 0;
+    return is_misplaced && request->region != NULL && !request->is_elsewhere &&
+           answer->region[0] == '\0' && !request->has_asked_region;
 }
 
 // The absolute address to follow, or NULL. Only two codes ask for a change to be repeated
@@ -447,7 +509,15 @@ tess_status
 tsi_request_redirect(struct tsi_request *request, struct tsi_route *route, struct tsi_error *error)
 {
     const bool changes_region = is_in_other_region(request);
-    const char *location = changes_region ? NULL : location_of(request, &route->arena);
+    const bool was_asking = request->asks_region;
+    const char *location =
+        changes_region || was_asking ? NULL : location_of(request, &route->arena);
+    request->asks_region = location == NULL && hides_region(request);
+    request->has_asked_region |= request->asks_region;
+    if (request->asks_region || (was_asking && !changes_region)) {
+        request->url = NULL;
+        return TESS_RUNNING;
+    }
     if (!changes_region && location == NULL) {
         return TESS_OK;
     }

@@ -10,20 +10,26 @@
 #include "engine/storage/backend/digest.h"
 #include "engine/storage/backend/traffic.h"
 
-// Set the first five fields as needed, and those of the answer up to `result`; zero the rest. A
-// request is a GET if its answer has a `get`, a POST if that has a `result`, a PUT if it has
-// content, and otherwise a DELETE.
+// Set the fields before the answer as needed, and those of the answer up to `result`; zero the
+// rest. A request is a GET if its answer has a `get`, a PUT if it has a `source`, a POST if its
+// answer has a `result`, a PUT if it has content, and otherwise a DELETE.
 struct tsi_request {
-    const char *key;         // of a listing, it only names the request in messages
-    const char *query;       // sorted and escaped, or NULL
-    struct tsi_span content; // of a change
-    const char *tag;         // of its condition, or NULL
-    bool is_cleanup;         // it is sent in spite of a cancellation
+    const char *key;          // of a request to the bucket, it only names that in messages
+    const char *query;        // sorted and escaped, or NULL
+    struct tsi_span content;  // of a change
+    const char *tag;          // of its condition, or NULL
+    const char *source;       // of a copy: the bucket and the key, escaped; or NULL
+    const char *source_range; // of the copy of a part, as in "bytes=0-9"; or NULL
+    bool is_to_bucket;        // and not to an object
+    bool is_cleanup;          // it is sent in spite of a cancellation
     struct tsi_answer answer;
     CURL *easy;         // while it runs
     const char *url;    // NULL: that of the key
     const char *region; // for which it was sent
     bool is_elsewhere;  // it was redirected away from the endpoint, and is not signed any more
+    bool asks_region;   // this attempt is a HeadBucket in its place
+    bool has_asked_region;
+    bool omits_directory; // of certificates (trust.h)
     bool is_signed;
     uint64_t version; // of the credentials with which it was sent
     int renewals;     // of those, after refusals
@@ -54,6 +60,10 @@ struct tsi_route {
 
 // Fills in the server. Fails as tsi_bucket_resolve() and tsi_signing_begin().
 tess_status tsi_request_resolve(struct tsi_route *route, struct tsi_error *error);
+
+// The bucket and the key of an object, with a slash between them; NULL when memory is out.
+const char *tsi_request_bucket_path(struct tsi_arena *arena, const struct tsi_objects *objects,
+                                    const char *key);
 
 // Sets the options of a new `easy`, and clears the answer. False when memory is out.
 bool tsi_request_prepare(struct tsi_request *request, struct tsi_route *route);

@@ -1,8 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// The fence is a small object that exists while the write lasts. A task reads the ETag of its
-// chunk, then finds the fence, and then writes on the condition of that ETag. The ETag is therefore
-// from before the end of the write.
+// The fence is a small object that exists while the write lasts, or its claim (claim.h). A task
+// reads the ETag of its chunk, then finds the fence, and then writes on the condition of that ETag.
+// The ETag is therefore from before the end of the write.
 //
 // Most writes create their objects. After a process has found one missing, it saves both requests
 // for a second, and writes on the condition that the object is missing.
@@ -14,6 +14,7 @@
 #include <time.h>
 
 #include "engine/base/clock.h"
+#include "engine/storage/backend/claim.h"
 #include "engine/storage/backend/fence.h"
 
 #define TRUST_NS TSI_SECOND
@@ -25,6 +26,8 @@ static struct memory {
     _Atomic uint64_t fence;
     _Atomic uint64_t creates_until_ns;
     _Atomic uint64_t unconditional_fence; // whose server has refused a condition that was true
+    _Atomic uint64_t creating_fence;      // whose objects are all expected to be new
+    _Atomic uint64_t next_check_ns;       // of that
 } memories[SLOTS];
 
 // Unlike tsi_clock_ns(), this counts the time for which the process was suspended.
@@ -83,11 +86,15 @@ tsi_server_fence_check(const struct tsi_objects *objects, struct tsi_error *erro
         return TESS_OK;
     }
     const char *key = key_of(name, objects->location->fence);
-    const tess_status status = read_tag(objects, key, tag, error);
-    return status == TESS_OK && strcmp(tag, "*") == 0
-               ? tsi_error_set(
-                     error, TESS_EIO,
-                     "cannot find %s: the write has ended, or this is not the client's server", key)
+    tess_status status = read_tag(objects, key, tag, error);
+    bool is_open = strcmp(tag, "*") != 0;
+    if (status == TESS_OK && !is_open) {
+        status = tsi_claim_admits(objects, objects->location->fence, &is_open, error);
+    }
+    return status == TESS_OK && !is_open
+               ? tsi_error_set(error, TESS_EIO,
+                               "another writer has taken over, the write has ended, or this is not "
+                               "the client's server")
                : status;
 }
 
@@ -112,14 +119,16 @@ look_and_put(const struct tsi_objects *objects, const char *key, struct tsi_span
         return status;
     }
     if (tag[0] != '\0' && strcmp(tag, refused) == 0) {
-        atomic_store(&memory->unconditional_fence, fence);
+        // A server may know conditional uploads and no conditional removals.
+        if (content.data != NULL) {
+            atomic_store(&memory->unconditional_fence, fence);
+        }
         tag[0] = '\0';
     }
     atomic_store(&memory->fence, fence);
     atomic_store(&memory->creates_until_ns, strcmp(tag, "*") == 0 ? start_ns + TRUST_NS : 0);
     memcpy(refused, tag, sizeof tag);
-    // Servers have no conditional removal.
-    return tsi_objects_put(objects, key, content, content.data != NULL ? tag : "", error);
+    return tsi_objects_put(objects, key, content, tag, error);
 }
 
 // A large object is not sent on the chance that it is new.
@@ -132,15 +141,48 @@ expects_creation(uint64_t fence, struct tsi_span content)
            now_ns() < atomic_load(&memory->creates_until_ns);
 }
 
+void
+tsi_server_fence_expect_creations(uint64_t number)
+{
+    struct memory *memory = &memories[number / 2 % SLOTS];
+    atomic_store(&memory->next_check_ns, now_ns() + TRUST_NS);
+    atomic_store(&memory->creating_fence, number);
+}
+
+// Returns TESS_RUNNING if the object exists. One task a second looks whether the write may go on.
+static tess_status
+create(const struct tsi_objects *objects, const char *key, struct tsi_span content,
+       struct tsi_error *error)
+{
+    struct memory *memory = &memories[objects->location->fence / 2 % SLOTS];
+    const uint64_t start_ns = now_ns();
+    uint64_t due_ns = atomic_load(&memory->next_check_ns);
+    const bool checks =
+        start_ns >= due_ns &&
+        atomic_compare_exchange_strong(&memory->next_check_ns, &due_ns, start_ns + TRUST_NS);
+    tess_status status = checks ? tsi_server_fence_check(objects, error) : TESS_OK;
+    status = status == TESS_OK ? tsi_objects_put(objects, key, content, "*", error) : status;
+    if (status != TESS_OK) {
+        atomic_store(&memory->creating_fence, 0);
+    }
+    return status;
+}
+
 tess_status
 tsi_server_fence_put(const struct tsi_objects *objects, const char *key, struct tsi_span content,
                      struct tsi_error *error)
 {
+    const uint64_t fence = objects->location->fence;
+    if (fence == 0 || !tsi_backend_of(objects->location)->is_remote) {
+        return tsi_objects_put(objects, key, content, "", error);
+    }
     struct tsi_objects lenient = *objects;
     char refused[TSI_OBJECTS_TAG_MAX] = "";
     tess_status status = TESS_RUNNING;
     lenient.may_ignore_condition = true;
-    if (expects_creation(objects->location->fence, content)) {
+    if (content.data != NULL && atomic_load(&memories[fence / 2 % SLOTS].creating_fence) == fence) {
+        status = create(&lenient, key, content, error);
+    } else if (expects_creation(fence, content)) {
         status = tsi_objects_put(&lenient, key, content, "*", error);
     }
     for (int round = 0; status == TESS_RUNNING && round < ROUNDS_MAX; round++) {

@@ -19,7 +19,11 @@ tess_status tsi_server_fence_close(const struct tsi_objects *objects, uint64_t n
 // ETag and writing on the condition of that ETag.
 tess_status tsi_server_fence_check(const struct tsi_objects *objects, struct tsi_error *error);
 
-// As tsi_objects_put() without a condition, for a location on a server that has a fence.
+// Says that the objects of the write `number` are new, and that a later writer stores all of them.
+// The tasks of this process then create them without looking, until one turns out to exist.
+void tsi_server_fence_expect_creations(uint64_t number);
+
+// As tsi_objects_put() without a condition, but through the fence if a server's location has one.
 tess_status tsi_server_fence_put(const struct tsi_objects *objects, const char *key,
                                  struct tsi_span content, struct tsi_error *error);
 

@@ -9,6 +9,7 @@
 #include <time.h>
 
 #include "engine/base/check.h"
+#include "engine/base/number.h"
 
 #define ALGORITHM "AWS4-HMAC-SHA256"
 
@@ -53,11 +54,16 @@ parse_address(struct tsi_arena *arena, const char *text, struct address *address
     return address->host != NULL && address->path != NULL && address->query != NULL;
 }
 
-// None of our headers' names starts with another one, so whole lines have the order of the names.
+// Compares the names, of which one may be the beginning of the other.
 static int
 compare_lines(const void *a, const void *b)
 {
-    return strcmp(*(const char *const *)a, *(const char *const *)b);
+    const char *first = *(const char *const *)a;
+    const char *second = *(const char *const *)b;
+    const size_t first_length = strcspn(first, ":");
+    const size_t second_length = strcspn(second, ":");
+    const int order = memcmp(first, second, tsi_number_smaller_u64(first_length, second_length));
+    return order != 0 ? order : (first_length > second_length) - (first_length < second_length);
 }
 
 // Returns the sorted headers as "name:value" lines, and their names with semicolons between them.

@@ -125,15 +125,8 @@ static tess_status
 remove_listed(void *inside, const struct tsi_names *keys, struct tsi_error *error)
 {
     const struct tsi_objects *objects = inside;
-    tess_status status = TESS_OK;
-    for (size_t i = 0; i < keys->list.count && status == TESS_OK; i += TSI_OBJECTS_GETS_MAX) {
-        const size_t left = keys->list.count - i;
-        status =
-            tsi_backend_of(objects->location)
-                ->remove(objects, keys->list.items + i,
-                         left < TSI_OBJECTS_GETS_MAX ? (int)left : TSI_OBJECTS_GETS_MAX, error);
-    }
-    return status;
+    return tsi_backend_of(objects->location)
+        ->remove(objects, keys->list.items, (int)keys->list.count, error);
 }
 
 tess_status

@@ -13,6 +13,7 @@
 #include "engine/base/gate.h"
 #include "engine/base/number.h"
 #include "engine/storage/backend/signing.h"
+#include "engine/storage/backend/trust.h"
 
 #define TIMEOUT_MS 30000
 // The timeout of a request without a connection, unless the user has set one.
@@ -179,8 +180,10 @@ judge(struct batch *batch, struct tsi_request *request, struct trouble trouble)
         batch->open_count--;
         return TESS_OK;
     }
+    // S3 answers If-Match for an object that is gone as it would answer a read.
     if (request->tag != NULL &&
-        (answer->code == PRECONDITION_FAILED || answer->code == NOT_IMPLEMENTED)) {
+        (answer->code == PRECONDITION_FAILED || answer->code == NOT_IMPLEMENTED ||
+         strcmp(answer->cause, "NoSuchKey") == 0)) {
         return tsi_error_set(batch->error, TESS_RUNNING, "%s: %s", request->key, verdict.text);
     }
     if (status != TESS_RUNNING) {
@@ -319,6 +322,11 @@ static tess_status
 take_result(struct batch *batch, struct tsi_request *request, CURLcode result)
 {
     if (result == CURLE_PEER_FAILED_VERIFICATION || result == CURLE_SSL_CACERT_BADFILE) {
+        if (request->omits_directory) {
+            tsi_trust_add_directory();
+            stop(batch, request);
+            return TESS_OK;
+        }
         return tsi_error_set(batch->error, TESS_EACCESS,
                              "%s: %s (CURL_CA_BUNDLE names the certificates to trust)",
                              request->key, request->trouble);
@@ -458,7 +466,7 @@ tsi_transfer_run(const struct tsi_objects *objects, struct tsi_request *requests
         return status;
     }
     for (int i = 0; i < count; i++) {
-        // A server may keep the headers that start a multipart upload as those of the object.
+        // A server may keep the headers of a copy, or of the start of an upload, for the object.
         const bool is_start = requests[i].answer.result != NULL && requests[i].content.bytes == 0;
         if (requests[i].content.data != NULL && !is_start &&
             !tsi_digest_text(TSI_DIGEST_MD5, requests[i].content, requests[i].md5)) {

@@ -1,8 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 //
 // A large object goes to a bucket by S3's multipart upload, so that a failure repeats only a part.
-// The parts are ranges of the caller's memory. An upload that is not completed is aborted, since
-// the server would keep its parts and charge for them.
+// The parts are ranges of the caller's memory, or of another object. An upload that is not
+// completed is aborted, since the server would keep its parts and charge for them.
 //
 // A request whose response was lost may have taken effect, so that its repetition is refused. The
 // stored object then decides whether the write has succeeded.
@@ -18,24 +18,28 @@
 
 #define THRESHOLD_BYTES ((uint64_t)32 << 20)
 #define PART_BYTES ((uint64_t)8 << 20)
+#define COPIED_PART_BYTES ((uint64_t)256 << 20)
 // The limits of S3. That of a request applies to a part too.
 #define PARTS_MAX 10000
 #define REQUEST_BYTES_MAX ((uint64_t)5 << 30)
 // An abort follows a failure or a cancellation, so it must not take long.
 #define ABORT_ATTEMPTS 3
 #define ABORT_TIMEOUT_MS 2000
+#define STARTS_MAX 5
 
-enum { NOT_FOUND = 404, METHOD_NOT_ALLOWED = 405, NOT_IMPLEMENTED = 501 };
+enum { NOT_FOUND = 404, METHOD_NOT_ALLOWED = 405, CONFLICT = 409, NOT_IMPLEMENTED = 501 };
 
 struct upload {
     const struct tsi_objects *objects;
     const char *key;
-    struct tsi_span content;
-    const char *tag; // of the condition, or NULL
+    struct tsi_span content; // of a copy, only its size
+    const char *source;      // of a copy, or NULL
+    const char *tag;         // of the condition, or NULL
     size_t part_bytes;
     struct tsi_arena arena;
     const char *id;       // as the parameter of a query, once the server has given it
     struct tsi_text list; // of the parts that were uploaded
+    bool has_conflict;    // with another write, after which S3 wants a new upload
     struct tsi_error *error;
 };
 
@@ -63,7 +67,8 @@ publish(const struct upload *upload, struct tsi_request *request)
     const bool is_refused =
         status == TESS_RUNNING || (status == TESS_EIO && request->answer.code == NOT_FOUND);
     const bool is_repeated = request->retry.failures > 0 || request->is_resent;
-    return is_refused && is_repeated && is_stored(upload) ? TESS_OK : status;
+    return is_refused && is_repeated && upload->source == NULL && is_stored(upload) ? TESS_OK
+                                                                                    : status;
 }
 
 static tess_status
@@ -111,6 +116,27 @@ create(struct upload *upload)
                                upload->key);
 }
 
+// `index` counts from 0. False when memory is out.
+static bool
+make_part(const struct upload *upload, size_t index, struct tsi_arena *arena,
+          struct tsi_request *request)
+{
+    const size_t at = index * upload->part_bytes;
+    const size_t bytes = tsi_number_smaller_u64(upload->part_bytes, upload->content.bytes - at);
+    *request = (struct tsi_request){
+        .key = upload->key,
+        .query = tsi_arena_printf(arena, "partNumber=%zu&%s", index + 1, upload->id)};
+    if (upload->source == NULL) {
+        request->content = (struct tsi_span){upload->content.data + at, bytes};
+        return request->query != NULL;
+    }
+    request->content = (struct tsi_span){(const unsigned char *)"", 0};
+    request->source = upload->source;
+    request->source_range = tsi_arena_printf(arena, "bytes=%zu-%zu", at, at + bytes - 1);
+    request->answer.result = "CopyPartResult";
+    return request->query != NULL && request->source_range != NULL;
+}
+
 // Uploads some parts at once. `*done` counts the parts.
 static tess_status
 put_parts(struct upload *upload, size_t *done)
@@ -122,13 +148,9 @@ put_parts(struct upload *upload, size_t *done)
     for (size_t at = *done * upload->part_bytes;
          at < upload->content.bytes && count < TSI_OBJECTS_PARTS_MAX;
          at += upload->part_bytes, count++) {
-        const size_t bytes = tsi_number_smaller_u64(upload->part_bytes, upload->content.bytes - at);
-        requests[count] =
-            (struct tsi_request){.key = upload->key,
-                                 .query = tsi_arena_printf(&arena, "partNumber=%zu&%s",
-                                                           *done + (size_t)count + 1, upload->id),
-                                 .content = {upload->content.data + at, bytes}};
-        status = requests[count].query != NULL ? status : no_memory(upload);
+        status = make_part(upload, *done + (size_t)count, &arena, &requests[count])
+                     ? status
+                     : no_memory(upload);
     }
     status = status == TESS_OK ? tsi_transfer_run(upload->objects, requests, count, upload->error)
                                : status;
@@ -149,7 +171,6 @@ put_parts(struct upload *upload, size_t *done)
 static tess_status
 complete(struct upload *upload)
 {
-
     tsi_text_add(&upload->list, "</CompleteMultipartUpload>");
     const char *text = tsi_text_chars(&upload->list);
     struct tsi_request request = {.key = upload->key,
@@ -157,7 +178,9 @@ complete(struct upload *upload)
                                   .content = {(const unsigned char *)text, strlen(text)},
                                   .tag = upload->tag,
                                   .answer.result = "CompleteMultipartUploadResult"};
-    return upload->list.failed ? no_memory(upload) : publish(upload, &request);
+    const tess_status status = upload->list.failed ? no_memory(upload) : publish(upload, &request);
+    upload->has_conflict = status == TESS_EIO && request.answer.code == CONFLICT;
+    return status;
 }
 
 static void
@@ -176,9 +199,13 @@ abort_upload(const struct upload *upload)
 }
 
 static tess_status
-put_in_parts(struct upload *upload)
+try_in_parts(struct upload *upload)
 {
     tess_status status = create(upload);
+    if (status == TESS_OK && upload->id == NULL && upload->source != NULL) {
+        return tsi_error_set(upload->error, TESS_EIO, "%s: the server cannot copy in parts",
+                             upload->key);
+    }
     if (upload->id == NULL) {
         return status == TESS_OK ? put_whole(upload) : status;
     }
@@ -192,6 +219,28 @@ put_in_parts(struct upload *upload)
         abort_upload(upload);
     }
     return status;
+}
+
+static tess_status
+put_in_parts(struct upload *upload)
+{
+    tess_status status = try_in_parts(upload);
+    for (int start = 1; start < STARTS_MAX && upload->has_conflict; start++) {
+        upload->has_conflict = false;
+        upload->id = NULL;
+        tsi_text_fini(&upload->list);
+        status = try_in_parts(upload);
+    }
+    return status;
+}
+
+// Returns the size nearest to `wanted` that S3 allows for the parts of an object of `bytes`.
+static size_t
+fit_part(uint64_t wanted, uint64_t bytes)
+{
+    const uint64_t least =
+        tsi_number_larger_u64(TSI_OBJECTS_PART_BYTES_MIN, (bytes + PARTS_MAX - 1) / PARTS_MAX);
+    return tsi_number_smaller_u64(tsi_number_larger_u64(wanted, least), REQUEST_BYTES_MAX);
 }
 
 // Leaves the size of parts 0 for an object that takes one request. Not all servers that honour the
@@ -212,11 +261,8 @@ choose_parts(struct upload *upload)
         given->threshold_bytes > 0 ? given->threshold_bytes : THRESHOLD_BYTES;
     const bool may_split = upload->tag == NULL || upload->objects->may_ignore_condition;
     if (status == TESS_OK && (bytes > REQUEST_BYTES_MAX || (may_split && bytes >= threshold))) {
-        const uint64_t least =
-            tsi_number_larger_u64(TSI_OBJECTS_PART_BYTES_MIN, (bytes + PARTS_MAX - 1) / PARTS_MAX);
-        upload->part_bytes = tsi_number_smaller_u64(
-            tsi_number_larger_u64(given->part_bytes > 0 ? given->part_bytes : PART_BYTES, least),
-            REQUEST_BYTES_MAX);
+        upload->part_bytes =
+            fit_part(given->part_bytes > 0 ? given->part_bytes : PART_BYTES, bytes);
     }
     return status;
 }
@@ -234,6 +280,38 @@ tsi_upload_put(const struct tsi_objects *objects, const char *key, struct tsi_sp
     if (status == TESS_OK) {
         status = upload.part_bytes > 0 ? put_in_parts(&upload) : put_whole(&upload);
     }
+    tsi_text_fini(&upload.list);
+    tsi_arena_fini(&upload.arena);
+    return status;
+}
+
+tess_status
+tsi_upload_copy_threshold(const struct tsi_location *location, uint64_t *bytes,
+                          struct tsi_error *error)
+{
+    struct tsi_arena arena = {0};
+    struct tsi_bucket_server server;
+    const tess_status status =
+        tsi_bucket_resolve(&arena, location->path, location->choice, true, &server, error);
+    const uint64_t given = server.transfer.threshold_bytes;
+    *bytes = given > 0 && given <= REQUEST_BYTES_MAX ? given : REQUEST_BYTES_MAX + 1;
+    tsi_arena_fini(&arena);
+    return status;
+}
+
+tess_status
+tsi_upload_copy(const struct tsi_objects *objects, const char *key, const char *source,
+                uint64_t bytes, struct tsi_error *error)
+{
+    const uint64_t even_bytes = (bytes + TSI_OBJECTS_PARTS_MAX - 1) / TSI_OBJECTS_PARTS_MAX;
+    struct upload upload = {
+        .objects = objects,
+        .key = key,
+        .content.bytes = bytes,
+        .source = source,
+        .part_bytes = fit_part(tsi_number_smaller_u64(even_bytes, COPIED_PART_BYTES), bytes),
+        .error = error};
+    const tess_status status = put_in_parts(&upload);
     tsi_text_fini(&upload.list);
     tsi_arena_fini(&upload.arena);
     return status;

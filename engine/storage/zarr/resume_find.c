@@ -170,7 +170,7 @@ find_stage(struct tess_storing *storing, int axis, struct tsi_error *error)
         resume->stage = TSI_RESUME_PUBLISHED;
         return TESS_OK;
     }
-    // On a server, the commit of a replacement begins by removing the old array.
+    // On a server, the commit of a replacement begins by removing the old document.
     const bool may_be_gone = is_written && tsi_backend_of(&storing->location)->is_remote;
     const bool is_changed =
         (mode == TESS_STORE_APPEND && !has_size(storing, &resume->record, axis, false)) ||

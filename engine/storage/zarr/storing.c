@@ -174,8 +174,14 @@ tsi_storing_open(struct tess_storing *storing, const char *location, const char 
                      : open_on_disk(storing, makes, error);
     }
     status = status == TESS_OK ? tsi_objects_open(&storing->objects, error) : status;
-    return status == TESS_OK
-               ? tsi_zarr_fetch(&storing->objects, storing->name, &storing->old, error)
+    status = status == TESS_OK
+                 ? tsi_zarr_fetch(&storing->objects, storing->name, &storing->old, error)
+                 : status;
+    // Other writes fail if there is an array, and find an interrupted commit by its claim.
+    const bool may_use_old = storing->mode != TESS_STORE_CREATE || storing->resume.expression != 0;
+    return status == TESS_OK && storing->old.format == 0 && may_use_old &&
+                   tsi_backend_of(&storing->location)->is_remote
+               ? tsi_storing_recover(storing, error)
                : status;
 }
 
@@ -489,8 +495,7 @@ tsi_storing_prepare(struct tess_storing *storing, const struct tsi_zarr_draft *d
     storing->written = draft->shape;
     const tess_status status = (storing->mode <= TESS_STORE_REPLACE ? prepare_new : prepare_change)(
         storing, draft, options, error);
-    const bool has_tasks = storing->resume.stage < TSI_RESUME_WRITTEN;
-    return status == TESS_OK && has_tasks ? tsi_storing_open_fence(storing, error) : status;
+    return status == TESS_OK ? tsi_storing_open_fence(storing, error) : status;
 }
 
 tess_status

@@ -5,6 +5,7 @@
 #ifndef TSI_STORAGE_ZARR_STORING_H
 #define TSI_STORAGE_ZARR_STORING_H
 
+#include "engine/storage/backend/claim.h"
 #include "engine/storage/dataset.h"
 #include "engine/storage/zarr/resume.h"
 
@@ -23,7 +24,8 @@ struct tess_storing {
     uint64_t fence;              // its number while it is open, or 0
     struct tsi_disk_file fenced; // the directory that has the fence
     tess_shape written;          // the shape of what tasks write
-    bool keeps_scratch;          // on a server, `fresh` is the only complete array
+    struct tsi_claim claim;      // of an array on a server
+    bool leaves_commit; // in the claim, with its staged chunks, for the next writer to complete
     int made_count; // of the directories that were made for the write, from that of `name` upwards
     pid_t pid;
     tess_store_mode mode;
@@ -59,7 +61,7 @@ tess_status tsi_storing_prepare(struct tess_storing *storing, const struct tsi_z
                                 const tess_store_options *options, struct tsi_error *error);
 
 // Makes the fence (backend/fence.h, server_fence.h) in the place where the chunks go, if the write
-// needs one. Of storing_fence.c, as the next one.
+// needs one, and takes the claim on a server. Of storing_fence.c, as the next one.
 tess_status tsi_storing_open_fence(struct tess_storing *storing, struct tsi_error *error);
 
 // The first step after the tasks, whether or not they have succeeded. Afterwards no task can change
@@ -76,11 +78,21 @@ tess_status tsi_storing_group(struct tess_storing *storing, const tess_store_opt
 // Holds the array's document until the commit. Fails with TESS_EIO if another writer has it.
 tess_status tsi_storing_hold(struct tess_storing *storing, struct tsi_error *error);
 
-// A server cannot rename, so an array that replaces another is copied from `fresh` before the
-// commit. This removes the old array, and gives the layout its final place. Of storing_commit.c,
-// as the next one.
-tess_status tsi_storing_clear(struct tess_storing *storing, struct tsi_error *error);
-
+// Of storing_commit.c.
 tess_status tsi_storing_commit(struct tess_storing *storing, struct tsi_error *error);
+
+// The rest is for servers, and of storing_server.c. If the array is missing because a commit was
+// interrupted, this completes that, and reads the array into `old`.
+tess_status tsi_storing_recover(struct tess_storing *storing, struct tsi_error *error);
+
+// Takes the claim for the write `number`, whose document is held. Fails with TESS_EIO if another
+// writer has come first.
+tess_status tsi_storing_claim(struct tess_storing *storing, uint64_t number,
+                              struct tsi_error *error);
+
+// Makes a new array appear in place of `old`.
+tess_status tsi_storing_install(struct tess_storing *storing, struct tsi_error *error);
+
+void tsi_storing_unclaim(struct tess_storing *storing);
 
 #endif

@@ -4,6 +4,7 @@
 //
 // - new: its document is written, after all chunks were moved into place;
 // - replaced: its directory, which was filled under another name, is exchanged with the old one;
+//   on a server, it is copied while the array has no document (storing_server.c);
 // - appended: its document gets the new shape; chunks at the old end kept what they had;
 // - in a zip: the file is published, after it was unpacked beside itself, changed and packed.
 //
@@ -164,28 +165,6 @@ exchange(struct tess_storing *storing, struct tsi_error *error)
     return TESS_OK;
 }
 
-tess_status
-tsi_storing_clear(struct tess_storing *storing, struct tsi_error *error)
-{
-    const struct tsi_objects *objects = &storing->objects;
-    tess_status status = look_again(storing, error);
-    status = status == TESS_OK
-                 ? tsi_zarr_announce(objects, storing->name, storing->node.format, true, error)
-                 : status;
-    storing->keeps_scratch = status == TESS_OK;
-    status = status == TESS_OK
-                 ? tsi_zarr_remove(objects, storing->name, &storing->entry->layout, error)
-                 : status;
-    tsi_zarr_node_fini(&storing->old);
-    tsi_hold_give(&storing->hold);
-    storing->entry->layout.witness = "";
-    storing->entry->layout.write_id = 0;
-    status = status == TESS_OK ? tsi_storing_hold(storing, error) : status;
-    status =
-        status == TESS_OK ? tsi_zarr_place(objects, storing->name, storing->entry, error) : status;
-    return status == TESS_OK ? tsi_storing_open_fence(storing, error) : status;
-}
-
 // Writes the documents of `node` under the hold that was taken at the beginning.
 static tess_status
 put_held(struct tess_storing *storing, struct tsi_error *error)
@@ -199,8 +178,7 @@ put_held(struct tess_storing *storing, struct tsi_error *error)
         status = tsi_storing_hold(storing, error);
         if (status == TESS_OK && strcmp(storing->hold.tag, storing->hold.refused_tag) != 0) {
             return tsi_error_set(error, TESS_EIO,
-                                 "another writer changed '/%s' at the same time; the chunks that "
-                                 "both wrote may be those of either",
+                                 "another writer changed '/%s' at the same time; write again",
                                  storing->name);
         }
         status = status == TESS_OK ? tsi_zarr_put(&storing->objects, storing->name, &storing->node,
@@ -214,10 +192,8 @@ static tess_status
 commit_new(struct tess_storing *storing, struct tsi_error *error)
 {
     if (tsi_backend_of(&storing->location)->is_remote) {
-        tess_status status = look_again(storing, error);
-        status = status == TESS_OK ? put_held(storing, error) : status;
-        storing->keeps_scratch &= status != TESS_OK;
-        return status;
+        const tess_status status = look_again(storing, error);
+        return status == TESS_OK ? tsi_storing_install(storing, error) : status;
     }
     const tess_status status = check_written(storing, error);
     return status != TESS_OK
@@ -233,6 +209,8 @@ commit_change(struct tess_storing *storing, struct tsi_error *error)
     struct tsi_zarr_node *node = &storing->node;
     tsi_zarr_node_fini(node);
     tess_status status = check_written(storing, error);
+    status = status == TESS_OK && storing->claim.run != 0 ? tsi_claim_check(&storing->claim, error)
+                                                          : status;
     status =
         status == TESS_OK ? tsi_zarr_fetch(&storing->objects, storing->name, node, error) : status;
     status = status == TESS_OK ? tsi_zarr_compare(node, layout, &storing->entry->told.shape, error)
@@ -327,6 +305,9 @@ tsi_storing_commit(struct tess_storing *storing, struct tsi_error *error)
         status =
             tsi_zarr_announce(&storing->objects, storing->name, storing->node.format, false, error);
     }
+    if (status == TESS_OK) {
+        tsi_storing_unclaim(storing);
+    }
     status = status == TESS_OK && storing->entry != NULL ? tsi_resume_end(storing, error) : status;
     return status == TESS_OK && storing->zip[0] != '\0' ? commit_zip(storing, error) : status;
 }
@@ -356,11 +337,12 @@ tidy_up(struct tess_storing *storing)
     if (tsi_storing_close_fence(storing, &error) != TESS_OK && error.status != TESS_EFORMAT) {
         tsi_log(TSI_LOG_WARNING, "write not closed", "%s: %s", storing->root, error.text);
     }
+    tsi_storing_unclaim(storing);
     tsi_hold_give(&storing->hold);
     tsi_resume_release(storing);
     if (tsi_backend_of(&storing->location)->is_remote) {
-        if (storing->fresh[0] != '\0' && !storing->keeps_scratch && !is_resumable) {
-            (void)tsi_zarr_remove(&storing->objects, storing->fresh, NULL, NULL);
+        if (storing->fresh[0] != '\0' && !storing->leaves_commit && !is_resumable) {
+            (void)tsi_zarr_remove(&storing->objects, storing->fresh, NULL);
         }
         return;
     }
@@ -383,6 +365,7 @@ tess_storing_free(tess_storing *storing)
     if (storing->pid == getpid()) {
         tidy_up(storing);
     }
+    json_decref(storing->claim.commit);
     tsi_disk_close(&storing->fenced);
     tsi_disk_close(&storing->hold.lock.file);
     tsi_disk_close(&storing->resume.lock.file);

@@ -3,6 +3,8 @@
 // On a disk, the fence of a write is also its marker. Tasks may read a copy of a directory on
 // another host, but must not write to one, so tsi_disk_check() looks for it there.
 //
+// On a server, the claim is the fence of a new array or an append (storing_server.c).
+//
 // An embedded compute ends only after its writing tasks, so those do not pass through the fence.
 //
 // All runs of a resumable write store the same bytes and use the same fence. The run that ends the
@@ -26,6 +28,11 @@ static bool
 needs_fence(const struct tess_storing *storing)
 {
     const bool is_in_place = storing->mode >= TESS_STORE_REGION && storing->zip[0] == '\0';
+    const bool has_claim_as_fence =
+        !is_on_disk(storing) && storing->mode != TESS_STORE_REGION && storing->fresh[0] == '\0';
+    if (storing->resume.stage >= TSI_RESUME_WRITTEN || has_claim_as_fence) {
+        return false;
+    }
     return storing->has_workers || storing->resume.stage != TSI_RESUME_FRESH ||
            (is_on_disk(storing) && is_in_place);
 }
@@ -54,15 +61,19 @@ tsi_storing_open_fence(struct tess_storing *storing, struct tsi_error *error)
     struct tsi_layout *layout = &storing->entry->layout;
     const struct tsi_objects objects = {.location = &layout->location, .prefix = layout->name};
     char name[TSI_PATH_MAX];
-    if (!needs_fence(storing)) {
-        return TESS_OK;
-    }
     tess_status status = tsi_disk_temporary(name, "", error);
     if (status != TESS_OK) {
         return status;
     }
     const uint64_t number = storing->resume.expression != 0 ? storing->resume.record.id
                                                             : strtoull(name + 1, NULL, 16) | 1;
+    if (!is_on_disk(storing) && storing->mode != TESS_STORE_REGION &&
+        storing->resume.stage != TSI_RESUME_FINISHED) {
+        status = tsi_storing_claim(storing, number, error);
+    }
+    if (status != TESS_OK || !needs_fence(storing)) {
+        return status;
+    }
     status = is_on_disk(storing) ? open_on_disk(storing, number, error)
                                  : tsi_server_fence_open(&objects, number, error);
     storing->fence = status == TESS_OK ? number : 0;

@@ -115,10 +115,25 @@ tess_status tsi_zarr_check_files(const char *path, const struct tsi_zarr_node *n
 tess_status tsi_zarr_make_room(const char *path, const struct tsi_zarr_node *node, bool removes,
                                struct tsi_error *error);
 
-// Deletes the array `name` from a server, but for the keys of `kept`, which may be NULL, and the
-// record of the write that `kept` belongs to.
+// Calls `visit` with the keys of `layout` that `kept`, which may be NULL, does not have; at most
+// TSI_OBJECTS_GETS_MAX at a time.
+typedef tess_status tsi_zarr_key_visitor(void *context, const char *const *keys, int count,
+                                         struct tsi_error *error);
+tess_status tsi_zarr_visit_keys(const struct tsi_layout *layout, const struct tsi_layout *kept,
+                                tsi_zarr_key_visitor *visit, void *context,
+                                struct tsi_error *error);
+
+// Deletes the array `name` from a server, beginning with its document.
 tess_status tsi_zarr_remove(const struct tsi_objects *objects, const char *name,
-                            const struct tsi_layout *kept, struct tsi_error *error);
+                            struct tsi_error *error);
+
+// Deletes the rest of an array whose document was `node`, but for the keys of `kept` and the record
+// of the write that `kept` belongs to. `kept` and `claim`, which is renewed, may be NULL.
+struct tsi_claim;
+tess_status tsi_zarr_remove_contents(const struct tsi_objects *array,
+                                     const struct tsi_zarr_node *node,
+                                     const struct tsi_layout *kept, struct tsi_claim *claim,
+                                     struct tsi_error *error);
 
 // Fails with TESS_EFORMAT unless `node` is encoded as `layout` says, and is as large as `least`.
 // Of zarr_check.c, as the next one.

@@ -6,6 +6,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "engine/storage/backend/claim.h"
 #include "engine/storage/backend/tree.h"
 #include "engine/storage/zarr/zarr.h"
 #include "engine/storage/zarr/zarr_record.h"
@@ -162,9 +163,9 @@ next_place(const struct tsi_layout *layout, int64_t *place)
     return false;
 }
 
-static tess_status
-remove_chunks(const struct tsi_objects *objects, const struct tsi_layout *layout,
-              const struct tsi_layout *kept, struct tsi_error *error)
+tess_status
+tsi_zarr_visit_keys(const struct tsi_layout *layout, const struct tsi_layout *kept,
+                    tsi_zarr_key_visitor *visit, void *context, struct tsi_error *error)
 {
     char texts[TSI_OBJECTS_GETS_MAX][TSI_LAYOUT_KEY_MAX];
     const char *keys[TSI_OBJECTS_GETS_MAX];
@@ -179,7 +180,7 @@ remove_chunks(const struct tsi_objects *objects, const struct tsi_layout *layout
                 count++;
             }
         }
-        status = tsi_backend_of(objects->location)->remove(objects, keys, count, error);
+        status = visit(context, keys, count, error);
     }
     return status;
 }
@@ -188,7 +189,19 @@ struct removal {
     const struct tsi_objects *objects;
     struct naming naming;
     const struct tsi_layout *kept;
+    struct tsi_claim *claim;
 };
+
+static tess_status
+remove_keys(void *context, const char *const *keys, int count, struct tsi_error *error)
+{
+    const struct removal *removal = context;
+    const struct tsi_objects *objects = removal->objects;
+    const tess_status status = tsi_claim_renew(removal->claim, error);
+    return status == TESS_OK
+               ? tsi_backend_of(objects->location)->remove(objects, keys, count, error)
+               : status;
+}
 
 static bool
 has_key(const struct tsi_layout *layout, const char *key)
@@ -222,57 +235,67 @@ static tess_status
 remove_listed(void *context, const struct tsi_names *listed, struct tsi_error *error)
 {
     const struct removal *removal = context;
-    const char *keys[TSI_OBJECTS_GETS_MAX];
+    const char *keys[TSI_OBJECTS_REMOVALS_MAX];
     tess_status status = TESS_OK;
     for (size_t i = 0; i < listed->list.count && status == TESS_OK;) {
         int count = 0;
-        for (; i < listed->list.count && count < TSI_OBJECTS_GETS_MAX; i++) {
+        for (; i < listed->list.count && count < TSI_OBJECTS_REMOVALS_MAX; i++) {
             const char *key = listed->list.items[i];
             if (is_removed(removal, key)) {
                 keys[count++] = key;
             }
         }
-        status = tsi_backend_of(removal->objects->location)
-                     ->remove(removal->objects, keys, count, error);
+        status = remove_keys(context, keys, count, error);
     }
     return status;
 }
 
-// A listing also finds the chunks beyond the shape, and does not ask for those never written.
-static bool
-remove_by_listing(const struct tsi_objects *objects, struct naming naming,
-                  const struct tsi_layout *kept)
+static tess_status
+remove_by_shape(struct removal *removal, const struct tsi_zarr_node *node, struct tsi_error *error)
 {
-    const struct tsi_backend *backend = tsi_backend_of(objects->location);
-    struct removal removal = {objects, naming, kept};
-    return backend->walk != NULL && tsi_objects_can_list(objects) &&
-           backend->walk(objects, "", remove_listed, &removal, NULL) == TESS_OK;
+    struct tsi_entry *entry = tsi_entry_new();
+    if (entry == NULL) {
+        return tsi_entry_no_memory(error);
+    }
+    tsi_zarr_strings_parse_keys(node, entry);
+    const tess_status status =
+        entry->refusal.status == TESS_OK
+            ? tsi_zarr_visit_keys(&entry->layout, removal->kept, remove_keys, removal, error)
+            : TESS_OK;
+    tess_entry_free((tess_entry *)entry);
+    return status;
+}
+
+// A listing also finds the chunks beyond the shape, and does not ask for those never written.
+tess_status
+tsi_zarr_remove_contents(const struct tsi_objects *array, const struct tsi_zarr_node *node,
+                         const struct tsi_layout *kept, struct tsi_claim *claim,
+                         struct tsi_error *error)
+{
+    const struct tsi_backend *backend = tsi_backend_of(array->location);
+    struct removal removal = {array, naming_of(node), kept, claim};
+    const tess_status status =
+        node->format == 2 ? remove_keys(&removal, &(const char *){".zattrs"}, 1, error) : TESS_OK;
+    if (status != TESS_OK || (backend->walk != NULL && tsi_objects_can_list(array) &&
+                              backend->walk(array, "", remove_listed, &removal, NULL) == TESS_OK)) {
+        return status;
+    }
+    return remove_by_shape(&removal, node, error);
 }
 
 tess_status
-tsi_zarr_remove(const struct tsi_objects *objects, const char *name, const struct tsi_layout *kept,
-                struct tsi_error *error)
+tsi_zarr_remove(const struct tsi_objects *objects, const char *name, struct tsi_error *error)
 {
-    struct tsi_objects inside = *objects;
+    struct tsi_objects array = *objects;
     struct tsi_zarr_node node = {0};
-    struct tsi_entry *entry = tsi_entry_new();
-    inside.prefix = name;
-    tess_status status =
-        entry != NULL ? tsi_zarr_fetch(objects, name, &node, error) : tsi_entry_no_memory(error);
-    if (entry != NULL && node.is_array) {
-        const char *const documents[] = {tsi_zarr_document_key(&node), ".zattrs"};
-        tsi_zarr_strings_parse_keys(&node, entry);
-        status = tsi_backend_of(objects->location)
-                     ->remove(&inside, documents, node.format == 2 ? 2 : 1, error);
-        if (status == TESS_OK && !remove_by_listing(&inside, naming_of(&node), kept) &&
-            entry->refusal.status == TESS_OK) {
-            status = remove_chunks(&inside, &entry->layout, kept, error);
-        }
-    } else if (status == TESS_OK && kept != NULL && kept->write_id != 0) {
-        // An earlier run of this write was interrupted here.
-        (void)remove_by_listing(&inside, (struct naming){kept->keys, kept->shape.ndim}, kept);
+    array.prefix = name;
+    tess_status status = tsi_zarr_fetch(objects, name, &node, error);
+    if (status == TESS_OK && node.is_array) {
+        status =
+            tsi_objects_put(&array, tsi_zarr_document_key(&node), (struct tsi_span){0}, "", error);
+        status =
+            status == TESS_OK ? tsi_zarr_remove_contents(&array, &node, NULL, NULL, error) : status;
     }
     tsi_zarr_node_fini(&node);
-    tess_entry_free((tess_entry *)entry);
     return status;
 }

@@ -8,6 +8,7 @@
 #include <string.h>
 
 #include "engine/base/log.h"
+#include "engine/storage/backend/server_fence.h"
 #include "engine/storage/zarr/zarr_strings.h"
 
 struct writer {
@@ -123,7 +124,7 @@ put_objects(const struct writer *writer, const struct tess_storing *storing)
         tsi_layout_key(layout, walk.place, key);
         status = (layout->is_sharded ? append_shard : append_chunk)(writer, &walk.part, &object);
         status = status == TESS_OK
-                     ? tsi_objects_put(&objects, key, span_of(&object), "", writer->error)
+                     ? tsi_server_fence_put(&objects, key, span_of(&object), writer->error)
                      : status;
         tsi_text_fini(&object);
     }
@@ -131,7 +132,7 @@ put_objects(const struct writer *writer, const struct tess_storing *storing)
     return status;
 }
 
-// On a server, a complete copy exists under a temporary name before an old array is removed.
+// On a server, a replacement waits as a whole array, whose documents were those of its stand-in.
 static tess_status
 publish(const struct writer *writer, struct tess_storing *storing)
 {
@@ -141,14 +142,8 @@ publish(const struct writer *writer, struct tess_storing *storing)
     if (status == TESS_OK && tsi_backend_of(&storing->location)->is_remote &&
         storing->fresh[0] != '\0') {
         status = tsi_zarr_put(&storing->objects, storing->fresh, &storing->node, NULL, error);
-        status = status == TESS_OK ? tsi_storing_clear(storing, error) : status;
-        status = status == TESS_OK ? put_objects(writer, storing) : status;
     }
-    status = status == TESS_OK ? tsi_storing_commit(storing, error) : status;
-    if (status != TESS_OK && storing->keeps_scratch) {
-        tsi_error_prefix(error, "the only complete copy of the new array is '%s'", storing->fresh);
-    }
-    return status;
+    return status == TESS_OK ? tsi_storing_commit(storing, error) : status;
 }
 
 static tess_status

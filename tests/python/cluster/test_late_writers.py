@@ -198,19 +198,20 @@ def test_a_lost_python_task_does_not_undo_a_later_write(tmp_path, folder, monkey
     assert not list(folder.rglob("*.partial"))
 
 
-@pytest.mark.parametrize("kind", ["new", "existing", "shared chunk"])
+@pytest.mark.parametrize("kind", ["new", "existing", "shared chunk", "deletion"])
 def test_a_late_request_does_not_undo_a_later_write_on_a_server(tmp_path, folder, kind):
-    """The server delays the first upload of a chunk until a later write has ended."""
+    """The server delays the first change of a chunk until a later write has ended."""
     held, is_over, has_run = [], threading.Event(), threading.Event()
 
     def delay(request):
-        if request.command != "PUT" or not request.key.endswith("c/2/0") or held:
+        if request.command == "GET" or not request.key.endswith("c/2/0") or held:
             return None
         held.append(request)
         sleeper.send_signal(signal.SIGSTOP)
         daemons.worker(*flags)
         is_over.wait(PATIENCE)
-        code = request.put(folder / request.key, request.content)
+        path = folder / request.key
+        code = request.delete(path) if kind == "deletion" else request.put(path, request.content)
         has_run.set()
         return (code,)
 
@@ -233,7 +234,7 @@ def test_a_late_request_does_not_undo_a_later_write_on_a_server(tmp_path, folder
         daemons.start("tessera-scheduler", "--worker-ttl", "2s")
         sleeper = daemons.worker(*flags)
         with Client(daemons.file, timeout=PATIENCE):
-            write(10)
+            write(0 if kind == "deletion" else 10)
             write(20)
         is_over.set()
         assert has_run.wait(PATIENCE)

@@ -7,7 +7,7 @@ import contextlib
 import copy
 import os
 import re
-from collections.abc import Mapping
+from collections.abc import Callable, Mapping
 from functools import partial
 from importlib.util import find_spec
 from typing import TYPE_CHECKING, Any, NamedTuple
@@ -18,6 +18,7 @@ from tessera._graph.compute import persist_now
 from tessera._graph.delayed import Delayed
 from tessera._graph.layout.parts import follows_dask, with_chunks
 from tessera._graph.writes import deferred, perform
+from tessera._runtime.errors import MissingStoreError
 from tessera._runtime.fast_paths import require
 from tessera._runtime.sessions import current
 from tessera._runtime.settings import resumes_writes
@@ -283,6 +284,20 @@ def _warn_of_kept_format() -> None:
     )
 
 
+def _existing(stored: Callable[[], Array], location: str, name: str, options: Options) -> Array:
+    """Open an array to write into, which on a server may be missing after an interrupted commit."""
+    try:
+        return stored()
+    except KeyError, MissingStoreError:
+        if not is_url(location):
+            raise
+    # The engine completes such a commit when a write begins. It then refuses to append a scalar.
+    where, scalar = (os.fsencode(location), os.fsencode(name)), asarray(False)
+    with contextlib.suppress(ValueError, TypeError):
+        _core.store_begin(current(), *where, Options(APPEND, server=options.server), scalar)
+    return stored()
+
+
 def _write_natively(x: Array, location: str, how: _Request, settings: dict[str, Any]) -> Any:
     from tessera.array._ops.io.zarr_write import ZarrWrite
 
@@ -300,7 +315,7 @@ def _write_natively(x: Array, location: str, how: _Request, settings: dict[str, 
     if how.mode == "r+":
         root()
     if how.append_axis is not None or how.is_in_place:
-        old = stored()
+        old = _existing(stored, location, how.component or "", options)
         if how.append_axis is not None:
             options = options._replace(mode=APPEND, axis=how.append_axis)
         else:

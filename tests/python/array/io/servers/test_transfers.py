@@ -56,7 +56,7 @@ def test_writes_listings_and_deletes_are_repeated(server, answer):
 
     server.hook = hook
     da.to_zarr(np.array([7]), "s3://b/a", overwrite=True)
-    assert {command for command, _ in seen} == {"GET", "PUT", "DELETE"}
+    assert {command for command, _ in seen} == {"GET", "PUT", "POST", "DELETE"}
     assert os.listdir(server.root / "b/a/c") == ["0"]
     equal(zarr.open(server.root / "b/a")[...], np.array([7]))
 
@@ -109,7 +109,9 @@ def test_an_overwrite_that_fails_in_its_copy_names_the_complete_array(server, ur
         da.to_zarr(np.arange(5, 9), url, name, chunks=2, overwrite=True)
     server.hook = lambda request: None
     (copy,) = re.findall(r"only complete copy .* '(s3://b/a/[.\w]+\.partial)'", str(caught.value))
-    da.from_zarr(copy).to_zarr(url, name)
+    same(da.from_zarr(copy), np.arange(5, 9))
+    with pytest.raises(ValueError, match="has now been completed"):
+        da.from_zarr(copy).to_zarr(url, name)
     equal(zarr.open(server.root / "b/a")[...], np.arange(5, 9))
 
 
