@@ -173,16 +173,23 @@ find_functions(void *library)
     return dgemm != NULL && sgemm != NULL && dlsym(library, "openblas_set_num_threads") != NULL;
 }
 
+// The options with which the library was built, or "".
+static const char *
+configuration_of(void *library)
+{
+    const char *(*get_config)(void) = NULL;
+    void *const describing = dlsym(library, "openblas_get_config");
+    memcpy(&get_config, &describing, sizeof(describing));
+    return get_config != NULL ? get_config() : "";
+}
+
 // Lets this process have room for its buffers, where the library tells how.
 static void
 open_room(void *library)
 {
     void *(*take)(int) = NULL;
     void (*give)(void *) = NULL;
-    const char *(*get_config)(void) = NULL;
-    void *const describing = dlsym(library, "openblas_get_config");
-    memcpy(&get_config, &describing, sizeof(describing));
-    tsi_blas_room_limit(tsi_blas_threads_calls_max(get_config != NULL ? get_config() : NULL));
+    tsi_blas_room_limit(tsi_blas_threads_calls_max(configuration_of(library)));
     void *const taking = dlsym(library, "blas_memory_alloc");
     void *const giving = dlsym(library, "blas_memory_free");
     if (taking != NULL && giving != NULL) {
@@ -222,6 +229,11 @@ load(void)
     }
     if (!find_functions(library)) {
         tsi_log(TSI_LOG_WARNING, "products of floats will be slow", "%s is not OpenBLAS", name);
+        return;
+    }
+    if (strstr(configuration_of(library), "USE64BITINT") != NULL) {
+        tsi_log(TSI_LOG_WARNING, "products of floats will be slow",
+                "%s is a build of OpenBLAS with integers of 64 bits, not 32", name);
         return;
     }
     if (has_one_thread) {

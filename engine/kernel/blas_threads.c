@@ -97,12 +97,17 @@ tsi_blas_threads_reset(void *library)
 }
 
 // OpenBLAS has two buffers for each thread that it was built for, and 50 if it was built without
-// threads. We take half of them, and leave the rest to its own pool and to the program.
+// threads. We take half of them, and leave the rest to its own pool and to the program. A build
+// without threads has no locks either, unless it says so.
 int
 tsi_blas_threads_calls_max(const char *config)
 {
     enum { UNTHREADED_CALLS = 25 };
     static const char key[] = "MAX_THREADS=";
+    if (config != NULL && strstr(config, "SINGLE_THREADED") != NULL &&
+        strstr(config, "USE_LOCKING") == NULL) {
+        return 1;
+    }
     const char *const found = config != NULL ? strstr(config, key) : NULL;
     const long threads = found != NULL ? strtol(found + strlen(key), NULL, 10) : 0;
     return threads > 0 && threads <= INT_MAX ? (int)threads : UNTHREADED_CALLS;

@@ -83,7 +83,7 @@ set_text(void *socket, int option, const char *value, bool *ok)
 static void
 set_limits(void *socket, bool *ok)
 {
-    const int64_t most = (int64_t)TSI_WIRE_MESSAGE_MAX;
+    const int64_t most = (int64_t)TSI_WIRE_MESSAGE_MAX + TSI_NET_CURVE_BYTES;
     *ok = zmq_setsockopt(socket, ZMQ_MAXMSGSIZE, &most, sizeof most) == 0 && *ok;
     set_int(socket, ZMQ_LINGER, 0, ok);
     set_int(socket, ZMQ_HANDSHAKE_IVL, HANDSHAKE_MS, ok);

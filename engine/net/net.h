@@ -47,6 +47,9 @@ tess_status tsi_net_make_keys(struct tsi_connection *connection,
 // and the peer.
 enum { TSI_NET_UNREAD_MESSAGES = 64 };
 
+// What encryption adds to a message: the name of its command, a nonce, a code and its flags.
+enum { TSI_NET_CURVE_BYTES = 8 + 8 + 16 + 1 };
+
 // The settings of all tcp connections.
 enum {
     TSI_NET_BACKLOG = 4096,

@@ -5,16 +5,24 @@
 
 #include <errno.h>
 #include <string.h>
+#include <unistd.h>
 
 #include "engine/net/net.h"
+
+// A signal can interrupt a send although it does not block.
+static bool
+send_route(void *socket, const struct tsi_route *route)
+{
+    return TEMP_FAILURE_RETRY(
+               zmq_send(socket, route->bytes, route->count, ZMQ_SNDMORE | ZMQ_DONTWAIT)) >= 0;
+}
 
 bool
 tsi_net_send_part(void *socket, const struct tsi_route *route, zmq_msg_t *frame, bool more)
 {
     const int flags = ZMQ_DONTWAIT | (more ? ZMQ_SNDMORE : 0);
-    if ((route != NULL &&
-         zmq_send(socket, route->bytes, route->count, ZMQ_SNDMORE | ZMQ_DONTWAIT) < 0) ||
-        zmq_msg_send(frame, socket, flags) < 0) {
+    if ((route != NULL && !send_route(socket, route)) ||
+        TEMP_FAILURE_RETRY(zmq_msg_send(frame, socket, flags)) < 0) {
         const int reason = errno;
         zmq_msg_close(frame);
         errno = reason;

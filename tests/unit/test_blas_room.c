@@ -159,7 +159,8 @@ Test(blas_room, no_more_threads_enter_than_the_library_was_built_for, .timeout =
 
 Test(blas_room, a_library_that_names_no_threads_gets_half_of_the_smallest_table)
 {
-    cr_assert_eq(tsi_blas_threads_calls_max("OpenBLAS 0.3.21 Zen SINGLE_THREADED"), 25);
+    cr_assert_eq(tsi_blas_threads_calls_max("OpenBLAS 0.3.21 Zen SINGLE_THREADED"), 1);
+    cr_assert_eq(tsi_blas_threads_calls_max("OpenBLAS 0.3.34 USE_LOCKING Zen SINGLE_THREADED"), 25);
     cr_assert_eq(tsi_blas_threads_calls_max("MAX_THREADS=0"), 25);
     cr_assert_eq(tsi_blas_threads_calls_max(NULL), 25);
 }

@@ -288,7 +288,7 @@ Test(net, every_socket_has_a_longest_message)
     void *server = tsi_net_bind(net, "tcp://127.0.0.1:*", bound, sizeof bound, &error);
     void *client = tsi_net_connect(net, bound, NULL, &error);
     cr_assert(server != NULL && client != NULL, "%s", error.text);
-    cr_assert(longest(server) == TSI_WIRE_MESSAGE_MAX && longest(client) == TSI_WIRE_MESSAGE_MAX);
+    cr_assert(longest(server) == TSI_WIRE_MESSAGE_MAX + 33 && longest(client) == longest(server));
     tsi_net_close(client, 0);
     tsi_net_close(server, 0);
     tsi_net_free(net);
