@@ -25,7 +25,7 @@ Options = tuple[int, int, int, int, int, int]
 
 # The flags of tess_call_options.not_before_ms.
 AFTER_INPUTS, FINAL_LIMIT, CONFIRM = 1 << 63, 1 << 62, 1 << 61
-ANY_OUTCOME, DETACHED, HARD_LIMIT, CONFIRM_IF_AWAY = 1 << 60, 1 << 59, 1 << 58, 1 << 57
+ANY_OUTCOME, DETACHED, HARD_LIMIT = 1 << 60, 1 << 59, 1 << 58
 OWNED = 1 << 56
 START_MS_MAX = OWNED - 1
 UINT32_MAX = 2**32 - 1

@@ -80,11 +80,7 @@ class AsyncResult:
 
     @property
     def id(self) -> str:
-        """The ID of the task.
-
-        Reading it waits until the scheduler has the call, so you can safely pass it to other
-        processes.
-        """
+        """The ID of the task, which other processes can pass to `AsyncResult`."""
         if (
             self._handle
             and not self._is_confirmed

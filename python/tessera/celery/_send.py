@@ -112,7 +112,7 @@ ERRBACK_TASK = "celery.errback"
 RELAY_TASK = "celery.relay"
 
 # The worker decides about retries, and any time limit is final.
-FLAGS = tickets.FINAL_LIMIT | tickets.HARD_LIMIT | tickets.CONFIRM_IF_AWAY
+FLAGS = tickets.FINAL_LIMIT | tickets.HARD_LIMIT | tickets.CONFIRM
 
 # Attributes of a task that are the defaults of its calls.
 OF_QUEUES = ("queue", "routing_key", "exchange")

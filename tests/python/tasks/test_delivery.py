@@ -72,6 +72,13 @@ def test_a_forked_child_calls_the_cluster_of_its_parent_s_client(cluster, tmp_pa
     assert (done.returncode, noted(log)) == (0, ["child"])
 
 
+@pytest.mark.parametrize("end", ["os._exit(0)", "os.kill(os.getpid(), signal.SIGKILL)"])
+def test_calls_survive_an_immediate_exit(cluster, tmp_path, end):
+    log = tmp_path / "log"
+    program(cluster, f"for number in range(100): note.delay({str(log)!r}, str(number))", end)
+    assert noted(log) == sorted(map(str, range(100)))
+
+
 def test_a_call_by_a_task_outlives_its_runner(cluster, tmp_path):
     offered.delegate.delay(str(tmp_path / "log")).get(PATIENCE)
     assert noted(tmp_path / "log") == ["delegated"]
@@ -79,23 +86,29 @@ def test_a_call_by_a_task_outlives_its_runner(cluster, tmp_path):
 
 def test_a_full_queue_is_reported(tmp_path):
     call = "clock.delay(bytes(2 << 20))"
-    connect = "clock.delay().id"  # until then, a call waits for the scheduler's reply
     with Daemons(tmp_path) as daemons:
         daemons.scheduler("--queue-limit=1MiB")
-        for unseen in (call, f"held = {call}"):
-            done = program(daemons, connect, unseen, "print('end')")
-            assert (done.returncode, done.stdout) == (1, "end\n")
-            assert "1 call was not delivered: the scheduler's queue is full" in done.stderr
-        assert program(daemons, connect, call, "raise SystemExit(7)").returncode == 7
         done = program(
             daemons,
-            connect,
-            f"for refused in (lambda: {call}.id, lambda: {call}):",
-            "    try: refused()",
+            "for _ in range(2):",
+            "    clock.delay()",
+            f"    try: {call}",
             "    except RuntimeError as error: print('queue is full' in str(error))",
-            "clock.delay()",
         )
         assert (done.returncode, done.stdout, done.stderr) == (0, "True\nTrue\n", "")
+
+
+def test_a_refused_future_that_nobody_looks_at_is_reported(tmp_path):
+    with Daemons(tmp_path) as daemons:
+        daemons.scheduler("--queue-limit=1MiB")
+        lines = (
+            "from tessera.distributed import Client; client = Client(os.environ['TESSERA_SCHEDULER'])",
+            "held = client.submit('offered_tasks.clock', bytes(2 << 20))",
+        )
+        done = program(daemons, *lines, "print('end')")
+        assert (done.returncode, done.stdout) == (1, "end\n")
+        assert "1 call was not delivered: the scheduler's queue is full" in done.stderr
+        assert program(daemons, *lines, "raise SystemExit(7)").returncode == 7
 
 
 def test_a_call_whose_inputs_exceed_the_limit_names_it(tmp_path):
@@ -149,13 +162,11 @@ def test_a_dead_scheduler_is_reported(tmp_path):
             daemons,
             f"add.delay(1, 1).id; os.kill({scheduler.pid}, signal.SIGKILL)",
             f"while open('/proc/{scheduler.pid}/stat').read().split()[2] != 'Z': time.sleep(0.01)",
-            "count = 0",
-            "try:",
-            "    while True: add.delay(1, 1); count += 1; time.sleep(0.1)",
-            "except exceptions.OperationalError: print(count, end='')",
+            "try: add.delay(1, 1)",
+            "except exceptions.OperationalError as error: print(error)",
         )
-    assert done.returncode == 1
-    assert f"{done.stdout} calls were not delivered: the scheduler does not answer" in done.stderr
+    assert (done.returncode, done.stderr) == (0, "")
+    assert "the scheduler does not answer" in done.stdout
 
 
 def test_a_result_is_known_at_the_first_look(cluster):
