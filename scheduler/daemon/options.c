@@ -49,10 +49,10 @@ static const char help[] =
     "  --queue-limit SIZE      memory for tasks, messages and their results (default 1GiB)\n"
     "  --dashboard-address [HOST]:PORT\n"
     "                          the address of the dashboard and /metrics (default: a free\n"
-    "                          port on loopback, with a token); an address other than\n"
-    "                          loopback always requires a token\n"
+    "                          port on loopback)\n"
     "  --dashboard-token-file FILE\n"
     "                          read the token from this file instead of generating one\n"
+    "  --no-dashboard-token    let all users of this machine view a dashboard on loopback\n"
     "  --no-dashboard          do not serve the dashboard\n"
     "  --log-level LEVEL       error, warning, info or debug (default info)\n"
     "  --log-format FORMAT     plain or json (default plain)\n"
@@ -189,6 +189,9 @@ set_option(void *context, int id, const char *value)
     case OPTION_PAGE_TOKEN:
         return tsi_command_line_copy(options->page_token_file, sizeof options->page_token_file,
                                      value);
+    case OPTION_NO_PAGE_TOKEN:
+        options->is_page_open = true;
+        return true;
     case OPTION_NO_PAGE:
         options->has_no_page = true;
         return true;

@@ -27,6 +27,7 @@ struct tsi_scheduler_options {
     int losses_max;           // of workers or runners, at which their task fails; 0: the defaults
     uint64_t queue_bytes_max; // that tasks, messages and their results may take
     bool has_no_page;
+    bool is_page_open;  // without a token
     bool is_page_named; // its address is the operator's
     char page_host[TSI_WIRE_ENDPOINT_MAX];
     int page_port;

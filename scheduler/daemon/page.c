@@ -1,10 +1,10 @@
 // SPDX-License-Identifier: Apache-2.0
 //
 // Unless the operator names an address, the page is at a port that the system chooses, so that
-// schedulers never collide, and behind a token of its own, since loopback is open to all users of a
+// schedulers never collide. It is always behind a token, since loopback is open to all users of a
 // machine. The token is a bearer's, or a part of the path, which may follow the prefix of a proxy.
-// A loopback address that the operator has named needs no token, but only under the names of
-// loopback: a foreign site could point its own name there.
+// The operator may waive the token on loopback. That holds only under the names of loopback,
+// because a foreign site could point its own name there.
 
 #include "scheduler/daemon/page.h"
 
@@ -194,10 +194,13 @@ choose_token(struct tsi_page *page, bool is_loopback, struct tsi_error *error)
 {
     const struct tsi_scheduler_options *options = page->loop->options;
     unsigned long long bits[2];
+    if (options->is_page_open && !is_loopback) {
+        return tsi_error_set(error, TESS_EINVAL, "--no-dashboard-token needs a loopback address");
+    }
+    page->is_open_locally = options->is_page_open;
     if (options->page_token_file[0] != '\0') {
         return read_token(options->page_token_file, page->token, error);
     }
-    page->is_open_locally = is_loopback && options->is_page_named;
     if (getrandom(bits, sizeof bits, 0) != (ssize_t)sizeof bits) {
         return tsi_error_set(error, TESS_EIO, "no random bits for a token: %s", strerror(errno));
     }

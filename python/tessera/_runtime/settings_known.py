@@ -52,6 +52,7 @@ HONOURED = {
 CLUSTERS: dict[str, Any] = {
     "tessera.cluster.workers": 1,
     "tessera.cluster.run-calls": "client",
+    "tessera.cluster.dashboard-token": True,
     "distributed.scheduler.allowed-failures": None,
 }
 CLUSTERS_OF_DASK = {

@@ -16,6 +16,7 @@ import urllib.parse
 import browser
 import numpy as np
 import pytest
+import tessera
 import tessera.array as da
 from daemons import PATIENCE, Daemons, until
 from tessera.distributed import Client
@@ -122,9 +123,18 @@ def test_a_visitor_who_stalls_holds_up_nobody(cluster):
         assert len(json.loads(get(link, "status.json")[1])["workers"]) == 2
 
 
-def test_a_page_at_a_named_port_of_loopback_needs_no_token(tmp_path):
+def test_a_page_at_a_named_port_of_loopback_needs_its_token(tmp_path):
     with Daemons(tmp_path) as daemons:
         daemons.scheduler("--dashboard-address", ":0")
+        link = daemons.status()["page"]
+        assert (get(link)[0], get(link, "/metrics")[0]) == (200, 403)
+
+
+def test_the_token_can_be_waived_on_loopback(tmp_path):
+    with tessera.config.set({"tessera.cluster.dashboard-token": False}), Client(n_workers=0) as own:
+        assert get(own.dashboard_link, "/metrics")[0] == 200
+    with Daemons(tmp_path) as daemons:
+        daemons.scheduler("--dashboard-address", ":0", "--no-dashboard-token")
         link = daemons.status()["page"]
         assert get(link, "/metrics")[0] == get(link, Host="localhost:1")[0] == 200
         assert get(link, Host="127.0.0.1.invalid")[0] == 403

@@ -52,8 +52,10 @@ def dashboard_flags(address: str | int | None) -> list[str]:
     """As in Dask, a port that is in use is replaced by a free one."""
     if address is None or address is False:
         return ["--no-dashboard"]
+    has_token = settings.of_clusters("tessera.cluster.dashboard-token")
+    flags = [] if has_token else ["--no-dashboard-token"]
     if address == "":
-        return []
+        return flags
     host, colon, port = str(address).removeprefix("http://").rpartition(":")
     if not colon and not port.isdigit():
         host, port = port, "0"
@@ -61,8 +63,8 @@ def dashboard_flags(address: str | int | None) -> list[str]:
         socket.create_server((host or "127.0.0.1", int(port))).close()
     except OSError as error:
         warn(f"dashboard_address={address!r} cannot be used ({error.strerror})")
-        return []
-    return [f"--dashboard-address={host}:{port}"]
+        return flags
+    return [*flags, f"--dashboard-address={host}:{port}"]
 
 
 def listen_flags(host: str | None, port: int | None, interface: str | None) -> list[str]:

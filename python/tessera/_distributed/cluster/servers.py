@@ -46,7 +46,7 @@ from tessera._util.warnings import warn, warn_unknown
 __all__ = ["Nanny", "Scheduler", "Security", "Worker"]
 
 DEATH_SECONDS, WATCH_SECONDS = 60.0, 0.5
-USUAL_PORT, USUAL_DASHBOARD = 8786, ":8787"
+USUAL_PORT = 8786
 
 # Launchers always pass these. They configure parts of Dask's worker that ours does not have.
 ABSENT_PARTS = ("dashboard", "dashboard_address", "loop")
@@ -140,10 +140,6 @@ class Scheduler(Server):
         self._copies: list[str] = []
         parts = contextlib.ExitStack()
         self._finalizer = weakref.finalize(self, _end_cluster, cluster, self._copies, parts)
-        if policy.serves_launchers and page == USUAL_DASHBOARD:  # which no user has chosen
-            (token := pathlib.Path(cluster._workdir.path, "token")).touch(0o600)
-            token.write_text(os.urandom(16).hex())
-            flags += flags_of(dashboard_token_file=token)
         flags += base.log_flags(silence_logs)
         cluster._start_scheduler(flags, is_silent=silence_logs is True)
         self._daemon = cluster._workdir.daemons[0]

@@ -231,4 +231,4 @@ def test_the_dashboard_works_behind_a_proxy(monkeypatch):
         for name in ("", "page.js", "status.json"):
             path = urllib.parse.urljoin(link, name)
             assert code(path) == code(path.removeprefix(prefix)) == 200
-        assert (code("/status"), code("/status", "localhost")) == (403, 200)
+        assert (code("/status"), code("/status", "localhost")) == (403, 403)
