@@ -9,6 +9,8 @@
 #include <stdio.h>
 #include <string.h>
 
+#include "engine/base/secrets.h"
+
 static TESS_PRINTF(4, 0) void fill(struct tsi_error *error, tess_status status, bool is_unsupported,
                                    const char *format, va_list arguments)
 {
@@ -19,6 +21,7 @@ static TESS_PRINTF(4, 0) void fill(struct tsi_error *error, tess_status status, 
     if (vsnprintf(text, sizeof text, format, arguments) < 0) {
         text[0] = '\0';
     }
+    tsi_secrets_hide(text);
     error->status = status;
     error->is_unsupported = is_unsupported;
     memcpy(error->text, text, strlen(text) + 1);
@@ -66,6 +69,7 @@ tsi_error_prefix(struct tsi_error *error, const char *format, ...)
         text[0] = '\0';
     }
     va_end(arguments);
+    tsi_secrets_hide(text);
     const char *const pieces[] = {": ", error->text};
     size_t used = strlen(text);
     for (size_t i = 0; i < sizeof pieces / sizeof pieces[0]; i++) {

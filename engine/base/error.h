@@ -15,7 +15,8 @@ struct tsi_error {
     char text[TSI_ERROR_TEXT_MAX];
 };
 
-// Fills `*error` (which may be NULL) and returns `status`. A text that is too long is cut.
+// Fills `*error` (which may be NULL) and returns `status`. A text that is too long is cut, and its
+// secrets are hidden.
 tess_status tsi_error_set(struct tsi_error *error, tess_status status, const char *format, ...)
     TESS_PRINTF(3, 4);
 

@@ -25,6 +25,7 @@
 #include "engine/base/file_limit.h"
 #include "engine/base/hash.h"
 #include "engine/base/log_ring.h"
+#include "engine/base/secrets.h"
 #include "tessera/session.h"
 
 // A pipe takes a write of up to 4,096 bytes in one piece.
@@ -268,6 +269,7 @@ tsi_log(enum tsi_log_level level, const char *event, const char *format, ...)
         text[0] = '\0';
     }
     va_end(arguments);
+    tsi_secrets_hide(text);
     if (level > TSI_LOG_WARNING || !pass_to_callback(event, text)) {
         write_line(STDERR_FILENO, level, event, text);
     }
@@ -275,10 +277,13 @@ tsi_log(enum tsi_log_level level, const char *event, const char *format, ...)
 }
 
 void
-tsi_log_for_user(const char *text)
+tsi_log_for_user(const char *warning)
 {
     enum { REMEMBERED = 1024 };
     static _Atomic uint64_t logged[REMEMBERED];
+    char text[TEXT_BYTES];
+    snprintf(text, sizeof text, "%s", warning);
+    tsi_secrets_hide(text);
     uint64_t hash = 1;
     for (const char *at = text; *at != '\0'; at++) {
         hash = tsi_hash_add(hash, (unsigned char)*at);

@@ -6,7 +6,8 @@
 //
 // prints `2026-01-31T12:00:00.000Z info worker joined: name=w1 threads=2`, or as JSON
 // `{"time":"…","level":"info","event":"worker joined","text":"name=w1 threads=2"}`. Text from peers
-// is escaped, so that a line is always one line. Calls from several threads do not mix their lines.
+// is escaped, so that a line is always one line, and secrets are hidden. Calls from several threads
+// do not mix their lines.
 
 #ifndef TSI_BASE_LOG_H
 #define TSI_BASE_LOG_H
@@ -20,7 +21,7 @@ void tsi_log(enum tsi_log_level level, const char *event, const char *format, ..
     __attribute__((format(printf, 3, 4)));
 
 // Logs a warning about the user's data, unless this process has recently logged the same one.
-void tsi_log_for_user(const char *text);
+void tsi_log_for_user(const char *warning);
 
 // In a worker of a local cluster, directs these warnings to the standard error of the client.
 void tsi_log_find_user(void);

@@ -16,6 +16,7 @@
 #include <string.h>
 
 #include "engine/base/memory.h"
+#include "engine/base/secrets.h"
 #include "engine/base/site.h"
 #include "engine/base/text.h"
 #include "engine/graph/constructors/selection.h"
@@ -114,6 +115,7 @@ format_message(char text[TSI_ERROR_TEXT_MAX], const char *name, const char *form
     const size_t room = TSI_ERROR_TEXT_MAX - place_bytes + 1;
     const int head = snprintf(text, room, "%.64s: ", name);
     vsnprintf(text + head, room - (size_t)head, format, arguments);
+    tsi_secrets_hide(text);
     memcpy(text + strlen(text), place, place_bytes);
 }
 

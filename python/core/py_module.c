@@ -5,6 +5,9 @@
 
 #include "python/core/py.h"
 
+#include "engine/base/memory.h"
+#include "engine/base/secrets.h"
+
 PyTypeObject *tsi_py_result_type;
 
 static PyObject *
@@ -54,7 +57,32 @@ tsi_py_attribute(PyObject *object, struct tsi_py_name *name)
     return name->string != NULL ? PyObject_GetAttr(object, name->string) : NULL;
 }
 
+static PyObject *
+hide_secrets(PyObject *, PyObject *text)
+{
+    PyObject *bytes = PyUnicode_AsEncodedString(text, "utf-8", "backslashreplace");
+    if (bytes == nullptr) {
+        return nullptr;
+    }
+    const char *given = PyBytes_AsString(bytes);
+    PyObject *made = nullptr;
+    if (tsi_secrets_find(given, strlen(given)).count == 0) {
+        made = Py_NewRef(text);
+    } else {
+        char *copy = tsi_strdup(given);
+        if (copy != nullptr) {
+            tsi_secrets_hide(copy);
+        }
+        made = copy != nullptr ? PyUnicode_DecodeUTF8(copy, (Py_ssize_t)strlen(copy), "replace")
+                               : PyErr_NoMemory();
+        tsi_free(copy);
+    }
+    Py_DECREF(bytes);
+    return made;
+}
+
 static PyMethodDef setup_methods[] = {
+    {"hide_secrets", hide_secrets, METH_O, "hide_secrets(text, /)\n--\n\n"},
     {"setup", setup, METH_VARARGS,
      "setup(array_type, current, folder)\n--\n\n"
      "Names the class of new arrays, who tells the current session, "

@@ -9,6 +9,8 @@
 // twice, or a job waits for a client that does not come. A disk that is full refuses new jobs and
 // leaves the others alone.
 //
+// A job whose program has a secret is recorded without the program, so it is lost in a restart.
+//
 // The new scheduler writes the journal anew, since most of it is about jobs that are gone, and does
 // so again when it has grown.
 
@@ -18,6 +20,7 @@
 
 #include "engine/base/clock.h"
 #include "engine/base/memory.h"
+#include "engine/base/secrets.h"
 #include "engine/program/codec.h"
 #include "scheduler/daemon/loop.h"
 
@@ -165,12 +168,18 @@ put(struct tsi_loop *loop, const struct tsi_journal_record *record)
 static void
 put_job(struct tsi_loop *loop, const struct tsi_daemon_job *job)
 {
+    const bool has_secret = tsi_secrets_find(job->bytes, job->count).count > 0;
+    if (has_secret && job->pending) {
+        tsi_log(TSI_LOG_WARNING, "job not in the journal",
+                "job=%u it has a secret, such as a signed URL, and would not survive a restart",
+                job->number);
+    }
     put(loop, &(struct tsi_journal_record){.type = TSI_JOURNAL_JOB,
                                            .number = job->number,
                                            .token = job->token,
                                            .detached = job->detached,
                                            .program = job->bytes,
-                                           .program_bytes = job->count});
+                                           .program_bytes = has_secret ? 0 : job->count});
 }
 
 static void
@@ -265,6 +274,12 @@ tsi_journal_begin(struct tsi_loop *loop, struct tsi_error *error)
         const struct tsi_journal_job *record = &loop->restored.jobs.items[i];
         if (record->dropped) {
             remember(loop, record->number, record->token, record->status, record->ended, NULL);
+            continue;
+        }
+        if (record->program_bytes == 0) {
+            tsi_log(TSI_LOG_ERROR, "job not restored", "job=%u it had a secret", record->number);
+            remember(loop, record->number, record->token, TESS_EACCESS, false,
+                     tsi_strdup(TSI_JOURNAL_OMITS_SECRETS));
             continue;
         }
         const tess_status status = restore_job(loop, record, peer, error);

@@ -7,6 +7,8 @@
 #include <string.h>
 
 #include "engine/base/clock.h"
+#include "engine/base/memory.h"
+#include "engine/base/secrets.h"
 
 static void
 append(struct tsi_text *out, const char *text)
@@ -100,7 +102,7 @@ measure_character(const unsigned char *at)
 }
 
 static void
-quote(struct tsi_text *out, const char *text, bool has_lines)
+quote_as_it_is(struct tsi_text *out, const char *text, bool has_lines)
 {
     const char *plain = text;
     append(out, "\"");
@@ -120,6 +122,23 @@ quote(struct tsi_text *out, const char *text, bool has_lines)
     }
     append(out, plain);
     append(out, "\"");
+}
+
+// Every text of a status, a stream or a profile passes here.
+static void
+quote(struct tsi_text *out, const char *text, bool has_lines)
+{
+    const size_t count = strlen(text);
+    if (tsi_secrets_find(text, count).count == 0) {
+        quote_as_it_is(out, text, has_lines);
+        return;
+    }
+    char *copy = tsi_alloc(count + 1);
+    if (copy != nullptr) {
+        tsi_secrets_hide(memcpy(copy, text, count + 1));
+    }
+    quote_as_it_is(out, copy != nullptr ? copy : TSI_SECRET_HIDDEN, has_lines);
+    tsi_free(copy);
 }
 
 void

@@ -75,7 +75,8 @@ tell_past(struct tsi_loop *loop, const struct tsi_member *member, uint64_t token
             loop, member, token, is_lost ? TESS_ELOST : past->status,
             is_lost ? "compute: the chunks that the job had persisted were released, because its "
                       "client did not come back in time"
-                    : tess_status_text(past->status));
+            : past->text != nullptr ? past->text
+                                    : tess_status_text(past->status));
         return;
     }
     refuse_job(loop, member, token, TESS_ECONNECT,

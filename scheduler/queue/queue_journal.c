@@ -3,8 +3,13 @@
 // What outlives the process: orders with their owners, retries, results, and that they were
 // detached or forgotten. Who ran a task is not among it: after a restart all that had no result are
 // given out again. The time for which a result is kept begins anew then.
+//
+// A task that belongs to a client is recorded as a failure if its order or its result has a secret.
+// Other calls, such as Celery's, are messages that users want stored, and so are recorded whole.
 
+#include "engine/base/secrets.h"
 #include "scheduler/queue/queue_state.h"
+#include "scheduler/wire/journal.h"
 
 void
 tsi_queue_keep_journal(struct tsi_queue *queue, struct tsi_put *journal)
@@ -12,12 +17,34 @@ tsi_queue_keep_journal(struct tsi_queue *queue, struct tsi_put *journal)
     queue->journal = journal;
 }
 
+static bool
+must_omit(const struct tsi_queue_task *task, const unsigned char *bytes, size_t count)
+{
+    return (task->owner != nullptr || (task->options.not_before_ms & TESS_CALL_OWNED) != 0) &&
+           tsi_secrets_find(bytes, count).count > 0;
+}
+
+// What the journal has in place of a note with a secret.
+static struct tsi_note
+omission(const struct tsi_queue_task *task, uint8_t kind)
+{
+    struct tsi_note note = tsi_note_failure(task->id, TESS_EACCESS, TSI_JOURNAL_OMITS_SECRETS);
+    note.kind = kind == TSI_NOTE_RESULT ? TSI_NOTE_RESULT : TSI_NOTE_STORED;
+    note.time_ns = note.kind == TSI_NOTE_STORED && task->owner != nullptr ? task->owner->id : 0;
+    return note;
+}
+
 void
 tsi_queue_write(struct tsi_queue *queue, struct tsi_note note)
 {
-    if (queue->journal != NULL) {
-        tsi_note_put(queue->journal, &note);
+    if (queue->journal == nullptr) {
+        return;
     }
+    const struct tsi_queue_task *task = tsi_queue_find(&queue->tasks, note.id);
+    if (task != nullptr && must_omit(task, note.bytes, note.count)) {
+        note = omission(task, note.kind);
+    }
+    tsi_note_put(queue->journal, &note);
 }
 
 struct tsi_note
@@ -31,7 +58,10 @@ static void
 put_task(const struct tsi_queue_task *task, struct tsi_put *put)
 {
     const uint64_t owner = task->owner != NULL ? task->owner->id : 0;
-    if (task->state == TESS_TICKET_ENDED) {
+    if (must_omit(task, task->value.bytes, task->value.count)) {
+        const struct tsi_note failure = omission(task, TSI_NOTE_STORED);
+        tsi_note_put(put, &failure);
+    } else if (task->state == TESS_TICKET_ENDED) {
         struct tsi_note stored = tsi_queue_task_result(task);
         stored.kind = TSI_NOTE_STORED;
         stored.time_ns = owner;

@@ -22,6 +22,11 @@
 
 #define TSI_JOURNAL_VERSION 1
 
+// The error of a job or a task of which a journal has only the number.
+#define TSI_JOURNAL_OMITS_SECRETS                                                                  \
+    "the scheduler was started again, and its journal has not kept this work because it has a "    \
+    "secret, such as a signed URL; submit it again"
+
 enum {
     TSI_JOURNAL_HEAD = 16,  // bytes before the first record
     TSI_JOURNAL_FRAME = 12, // bytes before the body of a record

@@ -47,6 +47,7 @@ from tessera._graph.writes import Write, committed
 from tessera._runtime import accesses, background, memory, read_logs, sessions, settings
 from tessera._runtime import progress as _progress
 from tessera._serialize import pickling
+from tessera._util import error_secrets
 
 EXPLAIN_TEXT, EXPLAIN_DOT = 0, 1  # of tess_explain_format
 
@@ -207,7 +208,11 @@ def _run_here(
             run = functools.partial(start, _progress.current())
         if handles:
             run = functools.partial(Translations(handles, how).checked, run)
-        return run_with_any_reader(run, arrays, how.session, how.memo)
+        try:
+            return run_with_any_reader(run, arrays, how.session, how.memo)
+        except Exception as error:
+            error_secrets.hide_in(error)
+            raise
 
 
 def explained(x: Any, optimize_graph: bool) -> str:

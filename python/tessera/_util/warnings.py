@@ -7,6 +7,8 @@ import sys
 import warnings
 from collections.abc import Container, Iterable
 
+from tessera._core import hide_secrets
+
 PACKAGE = os.path.dirname(os.path.dirname(__file__)) + os.sep
 SKIPPED = PACKAGE, contextlib.__file__
 
@@ -16,7 +18,7 @@ def warn(message: str, category: type[Warning] = UserWarning) -> None:
     frame, level = sys._getframe(), 1
     while frame.f_back is not None and frame.f_code.co_filename.startswith(SKIPPED):
         frame, level = frame.f_back, level + 1
-    warnings.warn(message, category, stacklevel=level)
+    warnings.warn(hide_secrets(message), category, stacklevel=level)
 
 
 def warn_unknown(function: str, keywords: Iterable[str], hints: Container[str] = ()) -> None:

@@ -28,6 +28,7 @@ from tessera._compat.dask.orders import (
 )
 from tessera._graph.task_graph import Deferred
 from tessera._runtime.limits import check_chunk_objects
+from tessera._util import error_secrets
 from tessera._util.nested import leaves, mapped
 from tessera.array._base.catalog import traits_of
 from tessera.array._base.missing import attribute_error
@@ -50,6 +51,7 @@ __all__ = [
 ]
 
 
+@error_secrets.hiding()
 def from_zarr(
     url: Any,
     component: str | None = None,

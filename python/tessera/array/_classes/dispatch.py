@@ -22,7 +22,7 @@ from tessera._graph.layout.parts import follows_dask
 from tessera._runtime import stored
 from tessera._runtime.dry_run import ComputeNeeded, dry_run
 from tessera._runtime.errors import UndeclaredError
-from tessera._util import hooks
+from tessera._util import error_secrets, hooks
 from tessera._util.nested import leaves, mapped
 from tessera.array._base import errstate, shortcuts
 from tessera.array._base.adapt import CORRECTABLE, MASKS, UNSIZED, need_of
@@ -221,9 +221,13 @@ def dispatching(name: str, function: Callable[..., Any]) -> Callable[..., Any]:
             args = (*args, options.pop(names[len(args)]))
         if joins and args and isinstance(args[0], Iterator):
             args = (list(args[0]), *args[1:])
-        if errstate.changed() is not None:
-            return obeyed(name, partial(enter, name, function), args, options)
-        return enter(name, function, args, options)
+        try:
+            if errstate.changed() is not None:
+                return obeyed(name, partial(enter, name, function), args, options)
+            return enter(name, function, args, options)
+        except Exception as error:
+            error_secrets.hide_in(error)
+            raise
 
     return function if traits.kind is Kind.CONTROL else call
 
