@@ -3,12 +3,14 @@
 
 from __future__ import annotations
 
+import math
 from typing import TYPE_CHECKING, Any
 
 import numpy as np
 
 from tessera import _core
 from tessera._graph.layout.order import ordered
+from tessera._runtime.errors import DeclinedValueError
 from tessera._runtime.sessions import current
 from tessera._util.warnings import warn_unknown
 from tessera.array._base.calls import make
@@ -69,6 +71,8 @@ def _full(shape: Size, fill_value: Any, dtype: DTypeLike | None, chunks: Chunks)
     value = fill_value if isinstance(fill_value, (int, float)) else np.asarray(fill_value).item()
     if value is None:
         value = np.array(None, kind).item()
+    if kind.kind in "iu" and isinstance(value, float) and not math.isfinite(value):
+        raise DeclinedValueError(f"full: {value} cannot be represented in {kind}")
     chunking = normalize(chunks, sizes, kind.itemsize)
     if isinstance(value, complex):
         return full(sizes, asarray(np.array(value, kind)), chunks=chunks)
