@@ -240,6 +240,26 @@ def test_a_job_drains_by_itself_when_its_time_is_ending(site):
         until(lambda: log.exists() and "wall time is nearly over" in log.read_text())
 
 
+def test_a_job_drains_in_the_grace_time_of_a_preemption(site):
+    with cluster_of(1) as cluster:
+        cluster.wait_for_workers(1, PATIENCE)
+        until(lambda: cluster._control.jobs[0].limit)
+        (site / "1.time").write_text("0:05|2:00")
+        until(lambda: "the workers drain" in (site / "slurm-1.out").read_text())
+        assert (site / "cancelled").read_text() == "--batch --signal=TERM 1\n"
+
+
+def test_a_job_does_not_drain_at_a_limit_that_was_extended(site):
+    (site / "1.time").write_text("26:57|3:03")
+    squeue = site / "bin" / "squeue"
+    extending = '[ -z "$SLURM_JOB_ID" ] || { echo "27:00|33:00" >1.time; echo >>own; }\n'
+    squeue.write_text(squeue.read_text() + extending)
+    with cluster_of(1) as cluster, Client(cluster) as client:
+        until(lambda: (site / "own").exists() and len((site / "own").read_text()) == 2)
+        assert client.submit(abs, -1).result(PATIENCE) == 1
+        assert "drain" not in (site / "slurm-1.out").read_text()
+
+
 def test_a_job_that_drains_lets_its_call_end_and_is_not_replaced(site):
     def outlast(log):
         os.kill(int((log.parent / "1.job").read_text()), signal.SIGTERM)

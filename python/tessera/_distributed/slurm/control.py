@@ -31,6 +31,7 @@ from tessera._util import joining, shared_files
 
 TURN_SECONDS = 0.25
 POLL_SECONDS_MAX = 30.0  # squeue is asked less and less often while nothing changes
+ROUNDING_SECONDS = 2.0  # by which the times that squeue reports may fail to add up
 FAILURES_MAX = 3  # in a row, after which nothing is submitted for RETRY_SECONDS
 RETRY_SECONDS = 60.0
 HOPELESS_SECONDS = 60.0  # for which work waits for workers that nobody has asked for
@@ -56,6 +57,7 @@ class Job:
     is_deducted: bool = False  # from the number of jobs that scale() asked for
     ended_at: float = math.inf
     replace_at: float = math.inf  # a while before its workers drain
+    limit: float = 0.0  # the longest time limit that Slurm has reported for this run
 
     @property
     def is_busy(self) -> bool:
@@ -209,6 +211,20 @@ class Control:
             working = working_seconds(limit, given.drain_time, given.lifetime - given.stagger)
             ahead = drain_seconds(working, given.drain_time)
             job.replace_at = time.monotonic() - report.used + working - ahead
+            job.limit = max(job.limit, limit)
+            is_cut = limit < job.limit - ROUNDING_SECONDS
+            if is_cut and report.left <= drain_seconds(job.limit, given.drain_time):
+                self._drain(job)
+        elif report.state in commands.QUEUED:
+            job.limit = 0.0
+
+    def _drain(self, job: Job) -> None:
+        """A preemption moves the end of a job, but Slurm does not signal the job's script."""
+        if job.workers and not job.is_leaving:
+            with contextlib.suppress(commands.CommandError):  # the next poll tries again
+                for words in commands.cancel_commands([job.id], drains=True):
+                    commands.run(words)
+                self._retire(job)
 
     def _forget(self, job: Job) -> None:
         self._set_jobs([one for one in self.jobs if one is not job])

@@ -15,6 +15,7 @@ import signal
 import subprocess
 import sys
 import time
+from collections.abc import Callable
 
 from tessera._distributed.slurm import commands
 from tessera._runtime import clock
@@ -36,16 +37,22 @@ def working_seconds(limit: float, drain: float | None, lifetime: float) -> float
     return min(limit - drain_seconds(limit, drain), lifetime) if limit < math.inf else lifetime
 
 
-def _used_and_limit(walltime: float) -> tuple[float, float]:
-    """Slurm knows best: the prologue has taken time, and the limit may be another than was asked."""
-    number = os.environ.get("SLURM_JOB_ID")
-    with contextlib.suppress(commands.CommandError):
-        report = (
-            commands.reports(number=number, timeout=ASK_SECONDS).get(number) if number else None
-        )
-        if report is not None and report.used < math.inf:
-            return report.used, report.used + report.left
-    return 0.0, walltime
+class _Deadline:
+    """The time at which the workers begin to drain."""
+
+    def __init__(self, walltime: float, drain: float | None, lifetime: float) -> None:
+        self._start, self._limit = time.monotonic(), walltime
+        self._drain, self._lifetime = drain, lifetime
+
+    def ask(self) -> float:
+        """Slurm knows best: the prologue has taken time, and the limit may have been changed."""
+        if number := os.environ.get("SLURM_JOB_ID"):
+            with contextlib.suppress(commands.CommandError):
+                report = commands.reports(number=number, timeout=ASK_SECONDS).get(number)
+                if report is not None and report.used < math.inf:
+                    self._start = time.monotonic() - report.used
+                    self._limit = report.used + report.left
+        return self._start + working_seconds(self._limit, self._drain, self._lifetime)
 
 
 def _tell(text: str) -> None:
@@ -77,10 +84,17 @@ def _wait(workers: list[subprocess.Popen[bytes]], seconds: float) -> bool:
 
 
 def _supervise(
-    workers: list[subprocess.Popen[bytes]], file: str, drain_at: float, signals: list[int]
+    workers: list[subprocess.Popen[bytes]],
+    file: str,
+    deadline: Callable[[], float],
+    signals: list[int],
 ) -> None:
     is_draining = has_seen_file = False
+    drain_at = deadline()
     while not _wait(workers, LOOK_SECONDS):
+        if not is_draining and time.monotonic() >= drain_at:  # the limit may have been extended
+            later = deadline()
+            drain_at = later if later > drain_at + ASK_SECONDS else drain_at
         if not is_draining and (signals or time.monotonic() >= drain_at):
             _tell(
                 "the workers drain, "
@@ -121,15 +135,14 @@ def main() -> int:
     if given.local_directory:
         os.makedirs(directory := os.path.expanduser(given.local_directory), exist_ok=True)
         words.insert(1, f"--spill-dir={directory}")
-    used, limit = _used_and_limit(given.walltime)
     lifetime = given.lifetime + random.uniform(-1, 1) * given.lifetime_stagger
-    drain_at = time.monotonic() - used + working_seconds(limit, given.drain_time, lifetime)
+    deadline = _Deadline(given.walltime, given.drain_time, lifetime)
     environment = os.environ | {"TESSERA_PYTHON": sys.executable}
     workers = [
         subprocess.Popen([*words, f"--name={given.name}-{number}"], env=environment)
         for number in range(given.nworkers)
     ]
-    _supervise(workers, given.scheduler_file, drain_at, signals)
+    _supervise(workers, given.scheduler_file, deadline.ask, signals)
     return int(any(worker.returncode for worker in workers))
 
 
