@@ -21,7 +21,7 @@ from tessera._compat.xarray import peers
 from tessera._compat.xarray.backend import QUIET_BYTES, _Stored
 from tessera._compat.xarray.refused import refused
 from tessera._compat.xarray.writers.sources import watch
-from tessera._util import shared_files
+from tessera._util import error_secrets, shared_files
 from tessera._util.warnings import warn
 from tessera.array._base.doubts import salvaging
 from tessera.array._ops.io.entry import Entry, NativeDataset, is_lacking
@@ -272,6 +272,7 @@ class _Opening:
             peer.close()
 
 
+@error_secrets.hiding()
 def open_groups(
     location: Any,
     is_tree: bool,
