@@ -9,12 +9,9 @@
 // mark has three fields, and a new time is accepted together with such a change if all else is as
 // it was.
 //
-// On the host that observed a state, another inode means another file. Programs and recipes have no
-// field for that host, so a hash of it replaces the bits of `seen_ns` that are finer than a tick.
-// The states of earlier releases therefore count as those of another host.
-//
-// The two highest bits of `seen_ns` say whether the observer saw the file on a shared file system.
-// Its times then come from the server's clock, and are only compared with each other.
+// On the host that observed a state, another inode means another file. If the observer saw the file
+// on a shared file system, its times come from the server's clock, and are only compared with each
+// other.
 
 #include "engine/base/file_state.h"
 
@@ -32,11 +29,9 @@
 #define STATUS_BITS UINT64_C(0x3FF)
 #define MIDDLE_BITS (~(CONTENT_BITS | STATUS_BITS))
 #define STATUS_PRIME 1021
-#define HOST_BITS INT64_C(0xFFFFF)
-#define SHARED_BIT INT64_MIN
-#define RENUMBERING_BIT (INT64_C(1) << 62)
+#define HOST_MAX 0xFFFFF
 
-static int64_t host; // within HOST_BITS; 0 if it is not known
+static uint32_t host; // 0 if it is not known
 
 // A container has the kernel of its host, but may have other files at the same paths.
 static void
@@ -50,11 +45,11 @@ identify_host(void)
         stat("/", &root) == 0) {
         snprintf(text, sizeof text, "%s\n%lu.%lu", boot, (unsigned long)mounts.st_ino,
                  (unsigned long)root.st_ino);
-        host = 1 + (int64_t)(tsi_checksum(text, strlen(text)) % HOST_BITS);
+        host = 1 + (uint32_t)(tsi_checksum(text, strlen(text)) % HOST_MAX);
     }
 }
 
-static int64_t
+static uint32_t
 this_host(void)
 {
     static pthread_once_t once = PTHREAD_ONCE_INIT;
@@ -97,19 +92,29 @@ mark_of(const struct stat *info)
 struct tsi_file_state
 tsi_file_state_of(const struct stat *info)
 {
-    const int64_t now_ns = tsi_file_version_now_ns();
-    const int64_t earlier_ns = now_ns - ((now_ns - this_host()) & HOST_BITS);
-    return (struct tsi_file_state){.mark = mark_of(info), .seen_ns = earlier_ns};
+    return (struct tsi_file_state){
+        .mark = mark_of(info), .seen_ns = tsi_file_version_now_ns(), .host = this_host()};
 }
 
 struct tsi_file_state
 tsi_file_state_on(const struct stat *info, enum tsi_fs_kind kind)
 {
     struct tsi_file_state state = tsi_file_state_of(info);
-    state.seen_ns |= kind == TSI_FS_SHARED        ? SHARED_BIT
-                     : kind == TSI_FS_RENUMBERING ? RENUMBERING_BIT
-                                                  : 0;
+    state.system = kind;
     return state;
+}
+
+// Before release 0.6, the lowest bits were those of the clock, so they stand for some other host.
+struct tsi_file_state
+tsi_file_state_from_old(uint64_t mark, int64_t time)
+{
+    constexpr int64_t renumbering = INT64_C(1) << 62;
+    return (struct tsi_file_state){.mark = mark,
+                                   .seen_ns = time & (renumbering - 1),
+                                   .host = (uint32_t)(time & HOST_MAX),
+                                   .system = time < 0                    ? TSI_FS_SHARED
+                                             : (time & renumbering) != 0 ? TSI_FS_RENUMBERING
+                                                                         : TSI_FS_LOCAL};
 }
 
 bool
@@ -124,8 +129,7 @@ tsi_file_state_is_same(const struct tsi_file_state *then, const struct stat *now
 bool
 tsi_file_state_has_contents(const struct tsi_file_state *then, const struct stat *now)
 {
-    return (then->seen_ns & HOST_BITS) == this_host() &&
-           ((then->mark ^ mark_of(now)) & CONTENT_BITS) == 0;
+    return then->host == this_host() && ((then->mark ^ mark_of(now)) & CONTENT_BITS) == 0;
 }
 
 // Whether `path` or a directory above it may have been renamed since `since_ns`. That moves its
@@ -157,10 +161,7 @@ static int64_t
 seen_here_ns(const struct tsi_file_state *then, int64_t lead_ns)
 {
     int64_t sum = 0;
-    return (then->seen_ns & SHARED_BIT) != 0 ||
-                   ckd_add(&sum, then->seen_ns & ~RENUMBERING_BIT, lead_ns)
-               ? INT64_MIN
-               : sum;
+    return then->system == TSI_FS_SHARED || ckd_add(&sum, then->seen_ns, lead_ns) ? INT64_MIN : sum;
 }
 
 bool
@@ -190,11 +191,11 @@ tsi_file_state_is_copy(const struct tsi_file_state *then, const struct stat *now
     }
     if (place.kind == TSI_FS_RENUMBERING) {
         const bool has_same_times = ((then->mark ^ mark_of(now)) & MIDDLE_BITS) == 0;
-        if (has_same_times || (then->seen_ns & RENUMBERING_BIT) != 0) {
+        if (has_same_times || then->system == TSI_FS_RENUMBERING) {
             return has_same_times;
         }
     }
-    if (this_host() != 0 && (then->seen_ns & HOST_BITS) == this_host()) {
+    if (this_host() != 0 && then->host == this_host()) {
         return false;
     }
     // If only this host has the file from a server, the observer may be that server.

@@ -14,9 +14,10 @@
 
 // All zero: nothing is known, and any file will do.
 struct tsi_file_state {
-    uint64_t mark; // equal for a file that nobody has touched; 0 for none
-    // When it was looked at, since 1970. For a local file, the lowest bits identify the host.
-    int64_t seen_ns;
+    uint64_t mark;           // equal for a file that nobody has touched; 0 for none
+    int64_t seen_ns;         // when it was looked at, since 1970
+    uint32_t host;           // a hash of the host that looked at it; 0 if that is not known
+    enum tsi_fs_kind system; // what that host has the file on
     // A checksum that its copies have too, or the number of the marker in a directory; 0 for none.
     uint64_t fingerprint;
 };
@@ -25,6 +26,10 @@ struct tsi_file_state {
 // kind of its file system.
 struct tsi_file_state tsi_file_state_of(const struct stat *info);
 struct tsi_file_state tsi_file_state_on(const struct stat *info, enum tsi_fs_kind kind);
+
+// The state that a program before format 6 or a recipe of version 1 describes. Those have the host
+// and the kind of file system in the bits of their time.
+struct tsi_file_state tsi_file_state_from_old(uint64_t mark, int64_t time);
 
 // Whether the file of which `now` tells may be the one that had the state `then`, where that was
 // looked at on this host.

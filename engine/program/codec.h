@@ -8,12 +8,13 @@
 #include "engine/program/program.h"
 
 // The format that is written. Older ones are read: a scheduler's journal may hold them.
-#define TSI_PROGRAM_FORMAT 5
+#define TSI_PROGRAM_FORMAT 6
 #define TSI_PROGRAM_FORMAT_OLDEST 1
 #define TSI_PROGRAM_FORMAT_FILE_STATES 2 // from here on files have the state that they were in
 #define TSI_PROGRAM_FORMAT_BUILTINS 3    // from here on folds and joins are calls
 #define TSI_PROGRAM_FORMAT_FUSED 4       // from here on sweeps may store, and work may be FUSED
 #define TSI_PROGRAM_FORMAT_PASSES 5 // from here on maps may list chunks, and operations have marks
+#define TSI_PROGRAM_FORMAT_HOSTS 6  // from here on the state of a file has fields for its host
 
 // Writes `program` to a fresh buffer in `*bytes`, freed with tsi_free(). Fails as
 // tsi_program_validate() does for a program that is not valid, with TESS_ELIMIT beyond

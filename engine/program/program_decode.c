@@ -185,6 +185,13 @@ take_file(struct decoder *decoder, struct tsi_work_file *file)
         file->state.mark = tsi_unpacker_take_fixed(&decoder->in);
         file->state.seen_ns = tsi_unpacker_take_int(&decoder->in);
     }
+    if (decoder->format >= TSI_PROGRAM_FORMAT_HOSTS) {
+        file->state.host = (uint32_t)tsi_unpacker_take_up_to(&decoder->in, UINT32_MAX);
+        file->state.system =
+            (enum tsi_fs_kind)tsi_unpacker_take_up_to(&decoder->in, TSI_FS_RENUMBERING);
+    } else {
+        file->state = tsi_file_state_from_old(file->state.mark, file->state.seen_ns);
+    }
 }
 
 static void

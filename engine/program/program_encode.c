@@ -151,6 +151,8 @@ put_file(struct encoder *encoder, const struct tsi_work_file *file)
     tsi_packer_put_uint(&encoder->out, (uint64_t)file->data_offset);
     tsi_packer_put_fixed(&encoder->out, file->state.mark);
     tsi_packer_put_int(&encoder->out, file->state.seen_ns);
+    tsi_packer_put_uint(&encoder->out, file->state.host);
+    tsi_packer_put_uint(&encoder->out, file->state.system);
 }
 
 static void

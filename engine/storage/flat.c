@@ -20,7 +20,7 @@
 #define BYTES_PER_NS 8
 
 // Integers of a file in a recipe.
-#define FILE_INTEGERS(ndim) (7 + (size_t)(ndim))
+#define FILE_INTEGERS(recipe, ndim) (5 + tsi_recipe_state_integers(recipe) + (size_t)(ndim))
 
 struct piece {
     struct tsi_part part;
@@ -329,7 +329,7 @@ find_file(const struct tsi_flat *flat, struct tsi_recipe recipe, int64_t index,
     tess_shape shape = flat->shape;
     for (int64_t low = 0, high = flat->file_count; low < high;) {
         const int64_t middle = (low + high) / 2;
-        recipe.at = table + (size_t)middle * FILE_INTEGERS(shape.ndim);
+        recipe.at = table + (size_t)middle * FILE_INTEGERS(&recipe, shape.ndim);
         tsi_flat_pass_file(&recipe, shape.ndim, file);
         if (flat->axis >= 0) {
             shape.size[flat->axis] = file->count;

@@ -86,17 +86,28 @@ tsi_recipe_state(struct tsi_recipe *recipe, struct tsi_file_state *state)
 {
     tsi_recipe_word(recipe, &state->mark);
     tsi_recipe_word(recipe, &state->seen_ns);
+    if (recipe->version == 1) {
+        const uint64_t fingerprint = state->fingerprint;
+        *state = tsi_file_state_from_old(state->mark, state->seen_ns);
+        state->fingerprint = fingerprint;
+        return;
+    }
+    state->host = (uint32_t)tsi_recipe_number(recipe, state->host, 0, UINT32_MAX);
+    state->system =
+        (enum tsi_fs_kind)tsi_recipe_int(recipe, (int)state->system, 0, TSI_FS_RENUMBERING);
+}
+
+size_t
+tsi_recipe_state_integers(const struct tsi_recipe *recipe)
+{
+    return recipe->version == 1 ? 2 : 4;
 }
 
 void
 tsi_recipe_tail(struct tsi_recipe *recipe, uint64_t *const *words, int count)
 {
-    const tess_arguments *source = recipe->source;
-    while (source == NULL && count > 0 && *words[count - 1] == 0) {
-        count--;
-    }
     for (int i = 0; i < count; i++) {
-        if (source == NULL || recipe->at < source->integer_count) {
+        if (recipe->version != 1 || recipe->at < recipe->source->integer_count) {
             tsi_recipe_word(recipe, words[i]);
         } else {
             *words[i] = 0;
@@ -107,7 +118,7 @@ tsi_recipe_tail(struct tsi_recipe *recipe, uint64_t *const *words, int count)
 void
 tsi_recipe_array(struct tsi_recipe *recipe, tess_dtype *dtype, tess_shape *shape)
 {
-    tsi_recipe_int(recipe, TSI_RECIPE_VERSION, TSI_RECIPE_VERSION, TSI_RECIPE_VERSION);
+    recipe->version = tsi_recipe_int(recipe, TSI_RECIPE_VERSION, 1, TSI_RECIPE_VERSION);
     *dtype = (tess_dtype)tsi_recipe_int(recipe, (int)*dtype, 0, UINT8_MAX);
     recipe->has_failed |= !tsi_dtype_is_valid((int)*dtype);
     shape->ndim = tsi_recipe_int(recipe, shape->ndim, 0, TESS_NDIM_MAX);

@@ -14,7 +14,8 @@
 #include "engine/base/vec.h"
 #include "tessera/function.h"
 
-#define TSI_RECIPE_VERSION 1
+// The version that is written. Version 1 has several fields in one integer, and may end early.
+#define TSI_RECIPE_VERSION 2
 
 // Sizes and places of a stored array, and its bytes, stay below this, so that a few of them add up.
 #define TSI_RECIPE_SIZE_MAX (INT64_C(1) << 60)
@@ -25,6 +26,7 @@ struct tsi_recipe {
     size_t at;                    // its next integer
     TSI_VEC(int64_t) integers;
     TSI_VEC(char) bytes;
+    int version;     // once tsi_recipe_array() has passed
     bool has_failed; // memory is out, or what is read is not what it may be
 };
 
@@ -43,8 +45,10 @@ const char *tsi_recipe_text(struct tsi_recipe *recipe, const char *value);
 void tsi_recipe_word(struct tsi_recipe *recipe, void *word);
 void tsi_recipe_state(struct tsi_recipe *recipe, struct tsi_file_state *state);
 
-// Words at the end of a recipe, which older ones lack. Zeros at the end are not written, and a word
-// that is missing is read as zero.
+// The number of integers that tsi_recipe_state() passes.
+size_t tsi_recipe_state_integers(const struct tsi_recipe *recipe);
+
+// Words at the end of a recipe. Those that one of version 1 lacks are read as zero.
 void tsi_recipe_tail(struct tsi_recipe *recipe, uint64_t *const *words, int count);
 
 // The version, dtype and shape with which the recipe of every stored array begins.

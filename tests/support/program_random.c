@@ -166,7 +166,10 @@ add_leaf(struct growth *growth)
             (struct tsi_work_file){.path = "/no/such/file.npy",
                                    .swapped = op % 2 == 0,
                                    .data_offset = 128,
-                                   .state = {.mark = UINT64_MAX - (uint64_t)op, .seen_ns = -op}};
+                                   .state = {.mark = UINT64_MAX - (uint64_t)op,
+                                             .seen_ns = -op,
+                                             .host = (uint32_t)op,
+                                             .system = (enum tsi_fs_kind)(op % 3)}};
     } else {
         op = test_build_normal(&growth->build, &grid);
     }

@@ -101,7 +101,8 @@ work_difference(const struct tsi_chunk_op *a, const struct tsi_chunk_op *b)
     if (!same_text(a->file.path, b->file.path) || a->file.swapped != b->file.swapped ||
         a->file.fortran_order != b->file.fortran_order ||
         a->file.data_offset != b->file.data_offset || a->file.state.mark != b->file.state.mark ||
-        a->file.state.seen_ns != b->file.state.seen_ns) {
+        a->file.state.seen_ns != b->file.state.seen_ns ||
+        a->file.state.host != b->file.state.host || a->file.state.system != b->file.state.system) {
         return "file";
     }
     const tess_arguments *x = &a->call.arguments;

@@ -414,7 +414,7 @@ Test(exec_file, an_older_copy_is_the_file_elsewhere)
     c.program->ops[0].file.state = look_at(path);
     c.program->ops[0].file.path = copy;
     expect(&c, TESS_EFORMAT, "c.npy has changed");
-    c.program->ops[0].file.state.seen_ns--; // as if another host had looked
+    c.program->ops[0].file.state.host ^= 1; // as if another host had looked
     expect(&c, TESS_OK, "");
     tsi_files_are_own(serial_files(c.serial));
     expect(&c, TESS_EFORMAT, "c.npy has changed");

@@ -346,19 +346,17 @@ Test(fence, other_clients_and_embedded_writers_break_a_lock_after_its_term)
 // Such a recipe ends with the number of a marker, which is a file.
 Test(fence, a_write_from_the_journal_of_an_earlier_release_has_no_fence)
 {
-    struct tsi_layout layout = {
-        .location = {.path = test_root, .state.fingerprint = FENCE, .fence = FENCE},
-        .name = "",
-        .witness = "",
-        .dtype = TESS_U8,
-        .shape = {1, {4}},
-        .chunk = {4},
-        .object = {4},
-        .keys = TSI_KEYS_PLAIN};
-    struct tsi_recipe written = {0};
-    tsi_layout_pass(&written, &layout);
-    tess_arguments arguments = tsi_recipe_arguments(&written);
-    arguments.integer_count -= 2; // the fence, and the zero before it
+    // As release 0.6.0 writes four bytes in one chunk. The texts are "", "" and the path.
+    const int64_t integers[] = {1, 6, 1, 4,           0, 2, 0, -9223372031968057463,
+                                0, 0, 0, 30064771331, 0, 0, 1, 4,
+                                4, 0, 0, 0,           1, 0, 0, 0,
+                                0, 0, 0, 0,           0, 0, 0, FENCE};
+    char texts[TEXT_MAX] = "";
+    const int count = snprintf(texts + 2, sizeof texts - 2, "%s", test_root);
+    const tess_arguments arguments = {.integers = integers,
+                                      .integer_count = sizeof integers / sizeof *integers,
+                                      .bytes = texts,
+                                      .byte_count = (size_t)count + 3};
     struct tsi_recipe old = {.source = &arguments};
     struct tsi_layout read = {0};
     struct tsi_objects objects = {.location = &read.location, .prefix = ""};
@@ -367,13 +365,17 @@ Test(fence, a_write_from_the_journal_of_an_earlier_release_has_no_fence)
 
     tsi_layout_pass(&old, &read);
 
-    cr_assert(!old.has_failed && read.location.state.fingerprint == FENCE);
+    cr_assert(!old.has_failed && read.location.state.fingerprint == FENCE &&
+              read.location.fence == 0);
+    cr_assert(read.location.attempts == 3 && read.location.requests_max == 7 &&
+              read.location.bypasses_proxy && !read.location.has_given_metadata);
+    cr_assert(read.location.state.seen_ns == 0x123456789 && read.location.state.host == 0x56789 &&
+              read.location.state.system == TSI_FS_SHARED);
     cr_assert_eq(tsi_objects_open(&objects, NULL), TESS_OK);
     cr_assert_eq(tsi_objects_put(&objects, "0", span_of("abcd"), "", NULL), TESS_OK);
     read_path(path_of("0"), text);
     cr_assert_str_eq(text, "abcd");
     tsi_objects_close(&objects);
-    tsi_recipe_fini(&written);
 }
 
 static struct tsi_npy_draft draft;

@@ -302,7 +302,7 @@ is_accepted(const struct stat *then, enum tsi_fs_kind there, const struct stat *
             enum tsi_fs_kind here, int64_t lead_s)
 {
     struct tsi_file_state state = tsi_file_state_on(then, there);
-    state.seen_ns ^= 1; // it comes from another host
+    state.host ^= 1; // it comes from another host
     return tsi_file_state_is_copy(&state, now,
                                   (struct tsi_file_place){"/", here, lead_s * (int64_t)TSI_SECOND});
 }

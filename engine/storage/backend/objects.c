@@ -47,21 +47,31 @@ tsi_backend_fit(struct tsi_get *get, uint64_t size, int64_t *offset, struct tsi_
                              : tsi_error_set(error, TESS_ENOMEM, "no memory for %s", get->key);
 }
 
-// The fields that earlier releases lack share an integer with the attempts, so that a recipe
-// without them keeps its form.
+// Version 1 has four fields in one integer.
 static void
-pass_limits(struct tsi_recipe *recipe, struct tsi_location *location)
+take_old_limits(struct tsi_recipe *recipe, struct tsi_location *location)
 {
     enum { ATTEMPTS = 0xFF, BYPASSES_PROXY = 0x100, HAS_GIVEN_METADATA = 0x200, KNOWN = 0x3FF };
-    const int64_t given = (int64_t)location->requests_max << 32 | location->attempts |
-                          (location->bypasses_proxy ? BYPASSES_PROXY : 0) |
-                          (location->has_given_metadata ? HAS_GIVEN_METADATA : 0);
-    const int64_t all = tsi_recipe_number(recipe, given, 0, INT64_MAX);
+    const int64_t all = tsi_recipe_number(recipe, 0, 0, INT64_MAX);
     recipe->has_failed |= (all & UINT32_MAX) > KNOWN || (all & ATTEMPTS) > TSI_OBJECTS_ATTEMPTS_MAX;
     location->attempts = recipe->has_failed ? 0 : (int)(all & ATTEMPTS);
     location->bypasses_proxy = (all & BYPASSES_PROXY) != 0;
     location->has_given_metadata = (all & HAS_GIVEN_METADATA) != 0;
     location->requests_max = (int)(all >> 32);
+}
+
+static void
+pass_limits(struct tsi_recipe *recipe, struct tsi_location *location)
+{
+    if (recipe->version == 1) {
+        take_old_limits(recipe, location);
+    } else {
+        location->attempts =
+            tsi_recipe_int(recipe, location->attempts, 0, TSI_OBJECTS_ATTEMPTS_MAX);
+        location->bypasses_proxy = tsi_recipe_flag(recipe, location->bypasses_proxy);
+        location->has_given_metadata = tsi_recipe_flag(recipe, location->has_given_metadata);
+        location->requests_max = tsi_recipe_int(recipe, location->requests_max, 0, INT_MAX);
+    }
     location->timeout_ms = tsi_recipe_int(recipe, location->timeout_ms, 0, INT_MAX);
 }
 

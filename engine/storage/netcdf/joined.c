@@ -12,7 +12,7 @@
 #include "engine/base/saturate.h"
 #include "engine/storage/zarr/zarr_meaning.h"
 
-enum { PIECE_INTEGERS = 11 };
+#define PIECE_INTEGERS(recipe) (9 + tsi_recipe_state_integers(recipe))
 
 bool
 tsi_joined_accepts(const struct tsi_entry *entry, const char *path)
@@ -244,7 +244,7 @@ static bool
 take_form(const struct tsi_joined *joined, struct tsi_recipe recipe,
           const struct tsi_joined_piece *piece, struct tsi_entry *form)
 {
-    recipe.at += (size_t)joined->piece_count * PIECE_INTEGERS + (size_t)piece->form;
+    recipe.at += (size_t)joined->piece_count * PIECE_INTEGERS(&recipe) + (size_t)piece->form;
     const size_t count = (size_t)tsi_recipe_number(&recipe, 0, 0, INT32_MAX);
     tess_arguments own = *recipe.source;
     if (recipe.has_failed || count > own.integer_count - recipe.at) {
@@ -272,7 +272,7 @@ tsi_joined_find(const struct tsi_joined *joined, struct tsi_recipe rows, int64_t
     for (int64_t low = 0, high = joined->piece_count; low < high;) {
         const int64_t middle = (low + high) / 2;
         struct tsi_recipe row = rows;
-        row.at += (size_t)middle * PIECE_INTEGERS;
+        row.at += (size_t)middle * PIECE_INTEGERS(&rows);
         tsi_joined_pass_piece(&row, piece);
         if (row.has_failed) {
             return false;
