@@ -347,10 +347,11 @@ Test(fence, other_clients_and_embedded_writers_break_a_lock_after_its_term)
 Test(fence, a_write_from_the_journal_of_an_earlier_release_has_no_fence)
 {
     // As release 0.6.0 writes four bytes in one chunk. The texts are "", "" and the path.
-    const int64_t integers[] = {1, 6, 1, 4,           0, 2, 0, -9223372031968057463,
-                                0, 0, 0, 30064771331, 0, 0, 1, 4,
-                                4, 0, 0, 0,           1, 0, 0, 0,
-                                0, 0, 0, 0,           0, 0, 0, FENCE};
+    const int64_t integers[] = {1,    6, 1, 4,           0, 2, 0, -9223372031968057463,
+                                0,    0, 0, 30064771331, 0, 0, 1, 4,
+                                4,    0, 0, 0,           1, 0, 0, 0,
+                                0,    0, 0, 0,           0, 0, 0, 0,
+                                FENCE};
     char texts[TEXT_MAX] = "";
     const int count = snprintf(texts + 2, sizeof texts - 2, "%s", test_root);
     const tess_arguments arguments = {.integers = integers,

@@ -24,6 +24,7 @@ OPERATIONS = {
 }
 
 PATCHES = {
+    "the programs are not asynchronous": "_compat.xarray.patches_doubts._get_later",
     "starts clusters, and computes nothing": "_compat.dask.launchers.*",
     "concerns Dask's own collections, which run.sh --collections compares": """
         _compat.dask.bags* _compat.dask.frames* _compat.dask.protocol.*

@@ -9,6 +9,7 @@ import stat
 import subprocess
 import sys
 
+import netCDF4
 import numpy as np
 import obstore.store
 import pytest
@@ -307,3 +308,61 @@ def test_deferred_netcdf_files_that_are_dropped_leave_the_old_ones():
     xr.save_mfdataset([lazily(), lazily()], ["a.nc", "b.nc"], compute=False)
     gc.collect()
     assert files() == before
+
+
+@pytest.mark.parametrize("kind", ["directory", "dict"])
+def test_a_deferred_overwrite_is_computed_with_a_write_into_its_store(kind):
+    store, lazy = STORES[kind](), series(da.from_array(VALUES, 4))
+    words = xr.Dataset({"s": ("y", da.from_array(np.array(["p", "q"]), 1))})
+    for _ in range(2):
+        tessera.compute(
+            lazy.to_zarr(store, mode="w", compute=False),
+            (lazy * 2).merge(words).to_zarr(store, group="g", compute=False),
+        )
+        xr.testing.assert_equal(xr.load_dataset(store, engine="zarr"), NEW)
+        child = xr.load_dataset(store, engine="zarr", group="g")
+        assert (child.v.values.tolist(), child.s.values.tolist()) == ([*2 * VALUES], ["p", "q"])
+
+
+def test_a_script_that_adds_a_variable_can_be_run_again():
+    NEW.assign_coords(t=np.arange(12)).to_zarr("a.zarr")
+    added = failing_while("flag")
+
+    def script():
+        xr.open_zarr("a.zarr", chunks={}).assign(w=("t", added.rechunk(-1))).to_zarr(
+            "a.zarr", mode="a"
+        )
+
+    with pytest.raises(ZeroDivisionError):
+        script()
+    os.unlink("flag")
+    script()
+    found = xr.load_dataset("a.zarr", engine="zarr")
+    assert (found.v.values.tolist(), found.w.values.tolist()) == ([*VALUES], [1] * 12)
+
+
+@either_timing
+def test_a_failed_update_puts_only_its_variable_in_doubt(is_deferred):
+    old = NEW.assign(w=NEW.v).assign_coords(t=np.arange(12))
+    old.chunk(3).to_zarr("a.zarr")
+    update = old[["w"]].assign(w=("t", failing_while("flag")))
+    with pytest.raises(ZeroDivisionError):
+        tessera.compute(update.to_zarr("a.zarr", mode="r+", compute=not is_deferred))
+    found = xr.open_zarr("a.zarr")
+    xr.testing.assert_equal(found.v.load(), old.v)
+    with pytest.raises(ValueError, match="unfinished write"):
+        found.w.load()
+    os.unlink("flag")
+    update.to_zarr("a.zarr", mode="r+")
+    assert xr.open_zarr("a.zarr").w.values.tolist() == [1] * 12
+
+
+def test_a_deferred_file_does_not_replace_one_that_was_edited_meanwhile():
+    OLD.to_netcdf("a.nc")
+    write = series(da.from_array(VALUES, 4)).to_netcdf("a.nc", compute=False)
+    with netCDF4.Dataset("a.nc", "a") as file:
+        file.note = "edited"
+    os.utime("a.nc", (1, 1))  # the clock of a file system may not have moved yet
+    with pytest.raises(OSError, match="was changed after the deferred call"):
+        write.compute()
+    assert xr.load_dataset("a.nc").note == "edited"

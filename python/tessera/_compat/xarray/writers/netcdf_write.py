@@ -12,7 +12,7 @@ import itertools
 import os
 import shutil
 import tempfile
-from collections.abc import Callable, Iterator, Mapping, Sequence
+from collections.abc import Callable, Collection, Iterator, Mapping, Sequence
 from typing import Any
 
 import numpy as np
@@ -43,7 +43,7 @@ from tessera.array._ops.convert import from_array
 from tessera.array._ops.io.drafting import drafts
 from tessera.array._ops.io.drafting.drafts import Draft
 from tessera.array._ops.io.entry import Entry, NativeDataset
-from tessera.array._ops.io.unfinished import WHOLE, UnfinishedFile
+from tessera.array._ops.io.unfinished import WHOLE, UnfinishedFile, canonical_name
 
 INCOMPLETE = "_incomplete"  # ends the name of a variable that a failed write has left
 # opening the file again costs as much as compressing a tenth of that
@@ -117,6 +117,12 @@ class _File:
         """End the record of an earlier write, as far as the published draft has made up for it."""
         if error is None:
             self.record.remove([WHOLE] if self.changes is None else self.changes, but=self.pending)
+            self._forget_leftovers({*(self.changes or ())} - {*self.pending})
+
+    def _forget_leftovers(self, variables: Collection[str]) -> None:
+        """A leftover cannot be deleted, and must not keep a repaired file from being loaded."""
+        stems = tuple(f"{canonical_name(name)}{INCOMPLETE}" for name in variables)
+        self.record.remove([name for name in self.record.variables() if name.startswith(stems)])
 
     def warn_of_leftovers(self, variables: Sequence[str]) -> None:
         """Warn if the file has what a failed write has left of a variable that is now appended."""
@@ -163,6 +169,7 @@ class _File:
     ) -> None:
         if error is None:
             self.record.remove([*(self.changes or ()), *self.pending, *_paths_of(names)])
+            self._forget_leftovers(self.pending)
             self.pending = []
             own.clear()
             names.clear()
@@ -302,8 +309,8 @@ class NetcdfDatasetWrite(DatasetWrite):
     def _uses_drafts(self, datasets: Sequence[Any]) -> bool:
         if self._mode not in ("w", "a"):
             return False
-        if not any(map(lazy_variables, datasets)):  # an append would have to copy the file
-            return self._mode == "w" and (not self.is_deferred or managers.are_tracked())
+        if self._mode == "a" and not any(map(lazy_variables, datasets)):
+            return False  # it would have to copy the file
         # Only our own deferred writes know how to fill a draft.
         chunked = (x for one in datasets for x in variables_of(one) if x.chunks is not None)
         return not self.is_deferred or (

@@ -56,6 +56,7 @@ class ZarrOverwrite(ZarrDatasetWrite):
     """A call with the mode "w". Without old contents, it is an ordinary write."""
 
     _site: Site  # of a group that has old contents
+    _defined: set[str]  # the keys that a deferred call has left there
     _was_staged = False  # the targets of a deferred call were made in the stage
     _replacement: Replacement | None = None  # of a deferred call, until it is committed for good
     _is_taken_back = False  # the old contents are in place again
@@ -80,6 +81,7 @@ class ZarrOverwrite(ZarrDatasetWrite):
             # The tasks of another library keep their targets, so these are defined again in place.
             return super()._call(writer, given) if self._has_lazy_variables else made
         self._replacement, self._was_staged = replacement, True
+        self._defined = site.content_keys()
         self._move_records()
         # zarr-python stops its event loop at the exit, in a handler that runs after this one.
         atexit.register(weakref.finalize(self, _drop_old_contents, replacement, os.getpid()))
@@ -153,8 +155,13 @@ class ZarrOverwrite(ZarrDatasetWrite):
         return type(target)(type(old)(old.metadata, place, old.config))
 
     def _has_old_contents(self) -> bool:
+        """Another write that has added to the definition relies on its staying in place."""
         replacement = self._replacement
-        return replacement is not None and (self._is_taken_back or replacement.has_claim())
+        if replacement is None or self._is_taken_back:
+            return self._is_taken_back
+        if self._site.content_keys() != self._defined:
+            replacement.discard()
+        return replacement.has_claim()
 
     def placed(self, targets: Sequence[Any]) -> Sequence[Any]:
         if not self._was_staged:

@@ -15,6 +15,8 @@ from collections.abc import Callable, Iterable, Iterator, Mapping, Sequence
 from importlib import import_module
 from typing import TYPE_CHECKING, Any
 
+import numpy as np
+
 from tessera._compat.xarray.chunking.stores import with_storable_chunks
 from tessera._compat.xarray.writers.dataset_write import DatasetWrite, current
 from tessera._compat.xarray.writers.sources import check_sources
@@ -35,6 +37,7 @@ if TYPE_CHECKING:
 
 # of the encoded variables that wait while further groups are defined
 LOADED_BYTES_MAX = threshold(2**26)
+COMPARED_ELEMENTS_MAX = 2**22  # of a variable in memory with several axes
 
 
 def _stored_sizes(array: Any) -> dict[str, int]:
@@ -53,6 +56,15 @@ def _box_of(store: Any, variable: Any, stored: Mapping[str, int]) -> Box:
     return box
 
 
+def _has_already(target: Any, region: Any, source: Any) -> bool:
+    """xarray writes the labels again with each variable, which must not put them in doubt."""
+    if np.ndim(source) > 1 and np.size(source) > COMPARED_ELEMENTS_MAX:
+        return False
+    with contextlib.suppress(Exception):  # a damaged chunk is what the write may have to repair
+        return np.array_equal(target[region or ...], source, target.dtype.kind == "f")
+    return False
+
+
 class _Group:
     """A group before xarray defines some variables in it, and what the call changes."""
 
@@ -64,6 +76,11 @@ class _Group:
         self._added = [name for name in variables if name not in self.members]
         self._lengthened: dict[str, tuple[tuple[int, ...], int]] = {}  # old shapes, added lengths
         self.boxes: dict[str, Box] = {}
+        self.rewritten = {  # the variables that exist, and get elements from memory
+            name
+            for name, variable in variables.items()
+            if name in arrays and variable.chunks is None and store._append_dim not in variable.dims
+        }
         for name, variable in variables.items():
             if name in arrays and store._append_dim in variable.dims:
                 added = variable.sizes[store._append_dim]
@@ -195,6 +212,7 @@ class ZarrDatasetWrite(DatasetWrite):
         self._boxes[group.node.path] = group.boxes
         self._consolidates = store._consolidate_on_close
         if (record := self._records.get(group.node.path)) is not None:
+            record.spare(group.rewritten)
             record.begin(group.boxes)
 
     def takes_loaded(self, source: Any, target: Any, region: Any) -> bool:
@@ -209,10 +227,16 @@ class ZarrDatasetWrite(DatasetWrite):
         self._begin_filling([])
         while self._loaded:
             source, target, region = self._loaded.pop(0)
-            self._begin_filling([target])
-            target[region or ...] = source
             parent, _, name = target.path.rpartition("/")
-            if (record := self._records.get(parent)) is not None:
+            record = self._records.get(parent)
+            if record is None or name not in record.spared:
+                self._begin_filling([target])
+            elif not _has_already(target, region, source):
+                record.spared.discard(name)
+                record.begin()
+                self._begin_filling([target])
+            target[region or ...] = source
+            if record is not None:
                 record.note_written(name, target, region)
 
     def fill(self, writer: Any, sync: Callable[[], Any], options: Mapping[str, Any]) -> Any:
@@ -231,7 +255,12 @@ class ZarrDatasetWrite(DatasetWrite):
 
     def store(self, sources: Sequence[Any], targets: Sequence[Any], **options: Any) -> Any:
         with scoped.variable(current, None):  # the user's functions may write datasets too
-            made = store_arrays(sources, targets, **options)
+            try:
+                made = store_arrays(sources, targets, **options)
+            except BaseException:
+                # The arrays that this write has begun to change have records of their own.
+                self._filled = (self._filled or set()) - {target.path for target in targets}
+                raise
         self._is_carried = self.is_deferred
         return carrying(made, self) if self.is_deferred else made
 

@@ -81,6 +81,8 @@ class Unfinished(Transaction):
         self._earlier: list[str] = []  # the records that were there when this write began
         self._written: dict[str, tuple[Any, Any]] = {}  # arrays and regions that are complete
         self._is_open = False
+        self.spared: set[str] = set()  # the variables that keep their values so far
+        self._rewritten: set[str] = set()  # those that have existed, and may have records
 
     @classmethod
     def of_array(cls, array: Any, key: Any) -> Unfinished | None:
@@ -99,7 +101,10 @@ class Unfinished(Transaction):
         if WHOLE in self._boxes:
             record |= {"mode": "region", **_fields(self._boxes[WHOLE]), "stored_bytes": None}
         else:
-            names = [name for name in self._boxes if name not in self._written] or self._boxes
+            changed = [name for name in self._boxes if name not in self.spared]
+            if self.spared and not changed:  # a record without variables would cover all
+                return
+            names = [name for name in changed if name not in self._written] or changed
             record |= {"mode": "dataset", "variables": {x: _fields(self._boxes[x]) for x in names}}
         self._objects.put(self.key, json.dumps(record | fields, indent=2).encode())
 
@@ -115,6 +120,10 @@ class Unfinished(Transaction):
         if is_first:
             others = (name for name in record_names(self._objects) if not name.startswith(self._id))
             self._earlier = sorted(others, key=lambda name: not name.startswith(self._place))
+
+    def spare(self, names: Collection[str]) -> None:
+        """Leave existing variables out of the record, until they are taken out of `spared`."""
+        self.spared, self._rewritten = set(names), set(names)
 
     def has_rival(self) -> bool:
         """Whether another write that may still be running had a record when this one began."""
@@ -138,9 +147,10 @@ class Unfinished(Transaction):
 
     def commit(self) -> None:
         """End a write that has succeeded, and remove the earlier records that it covers."""
-        if self._is_open and self._earlier:
-            for array, region in self._written.values():
-                if (own := Unfinished.of_array(array, region)) is not None:
+        if self._is_open:
+            for name, (array, region) in self._written.items():
+                may_have_records = self._earlier or name in self._rewritten
+                if may_have_records and (own := Unfinished.of_array(array, region)) is not None:
                     own._remove_covered(record_names(own._objects))
             self._remove_covered(self._earlier)
         self.withdraw()

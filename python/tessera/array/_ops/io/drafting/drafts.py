@@ -18,6 +18,7 @@ from collections.abc import Callable, Collection, Iterator
 from typing import Any
 
 from tessera import _core
+from tessera._util.file_version import FileVersion, version_of
 from tessera._util.urls import split_url
 from tessera.array._ops.io.drafting import draft_names
 from tessera.array._ops.io.drafting.working_copy import LockedError, WorkingCopy
@@ -59,6 +60,7 @@ class Draft:
         self.target, self.name = path, draft_names.new_path(folder, path)
         self.path = path  # where transactions publish: the target, or a held definition
         self.lock = threading.RLock()
+        self._replaced: FileVersion | None = None  # of the target when a definition was held
         self._depth = 0
         self._copy: WorkingCopy | None = None
         self._failure: BaseException | None = None
@@ -74,6 +76,7 @@ class Draft:
 
     def _hold(self) -> None:
         self.path = draft_names.new_path(os.path.dirname(self.name), self.target)
+        self._replaced = version_of(self.target)
         os.close(os.open(self.path, os.O_CREAT | os.O_EXCL, 0o600))
         weakref.finalize(self, _remove_held, self.path, os.getpid())
 
@@ -81,12 +84,22 @@ class Draft:
         held, self.path = self.path, self.target
         _remove_held(held, os.getpid())
 
+    def _require_unchanged(self) -> None:
+        """A program may have edited the old file in the belief that it is the new one."""
+        now = version_of(self.target)
+        if now is not None and now != self._replaced:
+            raise OSError(
+                f"to_netcdf: {self.target} was changed after the deferred call, and replacing it "
+                "would lose that change. Change it after the compute, or delete it before the call"
+            )
+
     def release(self) -> None:
         """Publish a held definition. Its record lists the variables that are still to be filled."""
         if not self.is_held:  # a task of the transaction that has the lock may come here
             return
         with self.lock:
             if self.is_held:
+                self._require_unchanged()
                 record, held = UnfinishedFile(self.target), UnfinishedFile(self.path)
                 record.add(unfilled := held.variables())
                 _publish(self.path, self.target)
@@ -153,6 +166,8 @@ class Draft:
                     replaces = not keeps_contents and os.path.exists(self.target)
                     if only_defines and replaces and not was_held:
                         self._hold()
+                    elif replaces:  # a new call replaces the target as it is now
+                        self._replaced = version_of(self.target)
                     self._begin(keeps_contents, changes is not None)
                 if self._copy is not None:
                     self._copy.include(changes)

@@ -52,6 +52,10 @@ class Site(abc.ABC):
     def store_of(self, folder: str) -> Any:
         """Return a store for a folder."""
 
+    @abc.abstractmethod
+    def content_keys(self) -> set[str]:
+        """Return the keys of all objects of the contents."""
+
     def create_stage(self, stage: str) -> None:
         self.objects.put(f"{stage}/{CLAIM}", stage.encode())
 
@@ -84,6 +88,13 @@ class Directory(Site):
 
     def store_of(self, folder: str) -> Any:
         return import_module("zarr.storage").LocalStore(self._path(folder))
+
+    def content_keys(self) -> set[str]:
+        keys = set(self._members(""))
+        for member in list(keys):
+            for folder, _, names in os.walk(self._path(member)):
+                keys.update(os.path.relpath(f"{folder}/{name}", self._path()) for name in names)
+        return keys
 
     def create_stage(self, stage: str) -> None:
         super().create_stage(stage)
@@ -192,6 +203,9 @@ class Prefix(Site):
         from tessera.array._ops.io.replacing.stores import store_below
 
         return store_below(self.store, self._key(folder))
+
+    def content_keys(self) -> set[str]:
+        return self._contents("")
 
     def _contents(self, folder: str) -> set[str]:
         prefix = f"{self._key(folder)}/".lstrip("/")
