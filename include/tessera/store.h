@@ -342,8 +342,9 @@ TESS_API tess_array *tess_store_begin(tess_array *x, const char *location, const
                                       const tess_store_options *options, tess_storing **storing);
 
 // Completes a write by storing the metadata. Call it after the array from tess_store_begin() has
-// been computed successfully. An array that replaces another on a server is first copied into place.
-// If that is interrupted, the array is missing until the next write to it completes the copy.
+// been computed successfully. An array that replaces another on a server is first copied into
+// place. If that is interrupted, the array is missing until the next write to it completes the
+// copy.
 TESS_NODISCARD TESS_API tess_status tess_store_commit(tess_session *session, tess_storing *storing);
 
 // Frees `storing`, and deletes a new array that was not committed, unless the write is resumable.

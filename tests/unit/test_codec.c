@@ -460,7 +460,7 @@ Test(codec, other_formats_are_refused)
     cr_assert(bytes.data[0] == TSI_PROGRAM_FORMAT);
     bytes.data[0]++;
     cr_assert(decode_exact(bytes.data, bytes.count, &error) == TESS_EVERSION);
-    cr_assert(strstr(error.text, "a program of format 6") != NULL, "%s", error.text);
+    cr_assert(strstr(error.text, "a program of format 7") != NULL, "%s", error.text);
     bytes.data[0] = 0;
     cr_assert(decode_exact(bytes.data, bytes.count, NULL) == TESS_EVERSION);
     tsi_free(bytes.data);

@@ -25,8 +25,8 @@ Test(secrets, are_hidden_and_stay_so)
         char text[128];
         snprintf(text, sizeof text, "%s", cases[i][0]);
         tsi_secrets_hide(text);
-        cr_expect_str_eq(text, cases[i][1]);
-        cr_expect_eq(tsi_secrets_find(text, strlen(text)).count, 0);
+        cr_assert_str_eq(text, cases[i][1]);
+        cr_assert_eq(tsi_secrets_find(text, strlen(text)).count, 0);
     }
 }
 
@@ -42,7 +42,7 @@ Test(secrets, ordinary_text_has_none)
         "secret=",
     };
     for (size_t i = 0; i < sizeof cases / sizeof *cases; i++) {
-        cr_expect_eq(tsi_secrets_find(cases[i], strlen(cases[i])).count, 0, "%s", cases[i]);
+        cr_assert_eq(tsi_secrets_find(cases[i], strlen(cases[i])).count, 0, "%s", cases[i]);
     }
 }
 
@@ -50,8 +50,8 @@ Test(secrets, are_found_in_a_pickle)
 {
     static const char item[] = "}\x94\x8c\x06secret\x94\x8c\x03xyz\x94s.";
     static const char other[] = "}\x94\x8c\x06region\x94\x8c\x03xyz\x94s.";
-    cr_expect_gt(tsi_secrets_find(item, sizeof item).count, 0);
-    cr_expect_eq(tsi_secrets_find(other, sizeof other).count, 0);
+    cr_assert_gt(tsi_secrets_find(item, sizeof item).count, 0);
+    cr_assert_eq(tsi_secrets_find(other, sizeof other).count, 0);
 }
 
 Test(secrets, do_not_reach_an_error)

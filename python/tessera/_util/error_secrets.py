@@ -20,7 +20,7 @@ def _shows_secrets(error: BaseException) -> bool:
 
 
 @functools.cache
-def _discreet(kind: type[BaseException]) -> type[BaseException]:
+def _discreet(kind: Any) -> type[BaseException]:
     """Return a subclass that prints no secrets, and is pickled as `kind`."""
 
     def reduce(error: BaseException) -> tuple[Any, ...]:
@@ -49,8 +49,9 @@ def _hide_in_one(error: BaseException) -> None:
             if (text := getattr(error, name)) is not None:
                 setattr(error, name, _hidden(text))
     if _shows_secrets(error):  # it prints its attributes, which the program may still need
+        kind: Any = type(error)
         with contextlib.suppress(TypeError):
-            error.__class__ = _discreet(type(error))
+            error.__class__ = _discreet(kind)
 
 
 def hide_in(error: BaseException) -> None:
