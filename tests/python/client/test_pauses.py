@@ -113,7 +113,7 @@ def test_a_stopped_client_keeps_what_it_holds_unless_it_dies(tmp_path):
         with stopped(living, dying, orphan):
             scheduler.kill()
             dying.kill()
-        assert living.communicate("\n", PATIENCE)[0] == "45 4\n"
+        assert (living.communicate("\n", PATIENCE)[0], living.returncode) == ("45 4\n", 0)
         assert "was suspended" in orphan.communicate("\n", PATIENCE)[0]
         until(lambda: lasting.status()["clients"] in (0, []))
 

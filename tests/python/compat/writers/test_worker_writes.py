@@ -162,7 +162,8 @@ def test_a_worker_never_writes_to_its_own_copy_of_a_store(tmp_path, routes):
             with pytest.raises(ValueError, match="not the client's directory"):
                 da.ones((2, 7), dtype=int).to_zarr(own / "v3", region=(slice(2),))
     assert "not the client's directory" in routes.pop() and not routes
-    xr.testing.assert_identical(xr.load_dataset(own), DATA)
+    with tessera.config.set({"array.salvage": True}):  # the region that has failed is in doubt
+        xr.testing.assert_identical(xr.load_dataset(own), DATA)
     xr.testing.assert_identical(xr.load_dataset(theirs), xr.zeros_like(DATA))
 
 

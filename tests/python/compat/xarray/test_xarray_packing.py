@@ -3,6 +3,7 @@
 
 import numpy as np
 import pytest
+import tessera
 import tessera.xarray  # noqa: F401
 from numpy.testing import assert_array_equal
 
@@ -93,4 +94,6 @@ def test_times_are_not_added_to_a_store_in_another_unit(how, is_lazy, tmp_path):
         (new.chunk(chunked_array_type="tessera") if is_lazy else new).to_zarr(
             tmp_path / "a.zarr", **how
         )
-    xr.testing.assert_equal(xr.load_dataset(tmp_path / "a.zarr", engine="zarr"), old)
+    # A task finds the fault of a lazy region, which is then in doubt.
+    with tessera.config.set({"array.salvage": is_lazy and "region" in how}):
+        xr.testing.assert_equal(xr.load_dataset(tmp_path / "a.zarr", engine="zarr"), old)

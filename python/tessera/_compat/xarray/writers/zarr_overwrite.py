@@ -38,6 +38,13 @@ def _occupied_site(given: Mapping[str, Any]) -> Site | None:
         return None
     if (site := site_in_any_store(*found)) is None or not site.objects.names(""):
         return None
+    root = getattr(site.store, "root", None)
+    if (
+        site.path
+        and isinstance(root, os.PathLike)
+        and os.path.islink(link := f"{root}/{site.path}")
+    ):
+        raise OSError(f"to_zarr: cannot replace the group {link}, which is a symbolic link")
     return site
 
 

@@ -15,8 +15,6 @@ from tessera._util.warnings import warn
 from tessera.array._base.chunks import listed_sizes, normalize_chunks
 from tessera.array._base.stored_grids import Grid, grid_of, units_of
 from tessera.array._ops.io.files import File, Stream, is_url, library, options_for_fsspec, text_of
-from tessera.array._ops.io.replacing.replacement import Replacement, settle
-from tessera.array._ops.io.replacing.sites import site_in_any_store, site_of
 from tessera.array._ops.io.store import store
 from tessera.array._ops.io.unfinished import Unfinished, recording, remove_beyond
 
@@ -230,6 +228,9 @@ class Target:
 
     def is_replaced(self, x: Any) -> bool:
         """Validate the settings of a new array, and return whether there is an old one."""
+        from tessera.array._ops.io.replacing.replacement import settle
+        from tessera.array._ops.io.replacing.sites import site_of
+
         _zarr().create_array({}, **_arguments(x, self.format_of_root() | self.settings))
         if (site := site_of(*self._folder())) is not None:
             settle(site, builds_on_it=False)
@@ -262,6 +263,9 @@ class Target:
 
     def replace(self, x: Any) -> Any:
         """Write `x` in place of the array that exists, and return the new array."""
+        from tessera.array._ops.io.replacing.replacement import Replacement
+        from tessera.array._ops.io.replacing.sites import site_in_any_store
+
         if (site := site_in_any_store(*self._folder())) is None:
             fill(x, array := self.created(x, overwrite=True))
             return array

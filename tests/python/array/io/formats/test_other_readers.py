@@ -15,6 +15,7 @@ import tensorstore
 import tessera.array as da
 import zarr
 from numpy.testing import assert_array_equal
+from tessera._runtime.programs import path_of
 from test_store_program import in_a_room  # noqa: F401
 
 pytestmark = pytest.mark.filterwarnings("ignore:Consolidated metadata", "ignore:Numcodecs codecs")
@@ -108,7 +109,7 @@ def test_consolidated_metadata_is_sorted_by_depth_and_name(zarr_format):
 
 
 def copy(*arguments):
-    subprocess.run(["tessera-store", "copy", *arguments], check=True, timeout=60)
+    subprocess.run([path_of("tessera-store"), "copy", *arguments], check=True, timeout=60)
 
 
 @pytest.mark.parametrize("dtype", ["S1", "i4"])

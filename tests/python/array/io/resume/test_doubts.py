@@ -14,6 +14,7 @@ import tessera.array as da
 import xarray as xr
 import zarr
 from numpy.testing import assert_array_equal
+from tessera._runtime.programs import path_of
 from test_minio import bucket, minio  # noqa: F401
 from test_store_program import in_a_room  # noqa: F401
 from test_worker_buckets import options, url  # noqa: F401
@@ -179,7 +180,11 @@ def test_the_program_copies_a_region_in_doubt_only_on_request():
     store()
     interrupt()
 
-    refused = subprocess.run(["tessera-store", "copy", "s/v", "b.npy"], check=False, timeout=60)
+    refused = subprocess.run(
+        [path_of("tessera-store"), "copy", "s/v", "b.npy"], check=False, timeout=60
+    )
     assert refused.returncode == 1 and not pathlib.Path("b.npy").exists()
-    subprocess.run(["tessera-store", "copy", "--salvage", "s/v", "b.npy"], check=True, timeout=60)
+    subprocess.run(
+        [path_of("tessera-store"), "copy", "--salvage", "s/v", "b.npy"], check=True, timeout=60
+    )
     assert_array_equal(np.load("b.npy"), A)

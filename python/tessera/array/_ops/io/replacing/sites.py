@@ -9,7 +9,7 @@ import abc
 import contextlib
 import errno
 import os
-import shutil
+import stat
 from collections.abc import Awaitable, Callable, Iterable, Iterator
 from importlib import import_module
 from typing import Any
@@ -142,7 +142,7 @@ class Directory(Site):
                 _inherit_permissions(new, old)
             elif os.path.isfile(new) and os.path.isfile(old):
                 with contextlib.suppress(OSError):  # a file system may have no permissions
-                    shutil.copymode(old, new)
+                    os.chmod(new, stat.S_IMODE(os.stat(old).st_mode))
         for name in ARRIVING, outgoing:
             self.remove_tree(f"{stage}/{name}")
         os.mkdir(self._path(stage, outgoing))
