@@ -4,7 +4,7 @@
 import numpy as np
 import pytest
 import tessera
-import tessera.xarray  # noqa: F401
+import tessera.xarray
 from numpy.testing import assert_array_equal
 
 xr = pytest.importorskip("xarray")
