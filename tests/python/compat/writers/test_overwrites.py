@@ -17,7 +17,7 @@ import tessera
 import tessera.array as da
 import xarray as xr
 import zarr
-from test_minio import bucket, minio  # noqa: F401
+from test_minio import REGION, bucket, minio  # noqa: F401
 from test_store_program import in_a_room  # noqa: F401
 from test_transactions import OLD, VALUES, files, series
 from test_worker_buckets import options  # noqa: F401
@@ -97,6 +97,7 @@ def test_an_overwrite_in_a_bucket_sends_its_data_once(options, tmp_path, library
         endpoint = options.get("endpoint_url") or options["client_kwargs"]["endpoint_url"]
         keys = {"access_key_id": options["key"], "secret_access_key": options["secret"]}
         given = {"prefix": tmp_path.name, "client_options": {"allow_http": True}} | keys
+        given["region"] = REGION
         store = zarr.storage.ObjectStore(obstore.store.S3Store("data", endpoint=endpoint, **given))
     OLD.to_zarr(store)
     values, sent, usual = np.random.default_rng(0).random(2**17), [], type(store).set
