@@ -43,9 +43,10 @@ static bool
 find_source(const char *home, const char *name, char found[TSI_PATH_MAX])
 {
     char resolved[TSI_PATH_MAX];
-    const char *homes[] = {name[0] == '/' ? name : home, home, "./", realpath(home, resolved)};
+    const char *homes[] = {name[0] == '/' ? name : home, home, "./", resolved};
+    const size_t count = sizeof homes / sizeof *homes - (realpath(home, resolved) == NULL);
     const char *last = name[0] == '/' ? strrchr(name, '/') + 1 : name;
-    for (size_t i = 0; i < sizeof homes / sizeof *homes && homes[i] != NULL; i++) {
+    for (size_t i = 0; i < count; i++) {
         const char *slash = strrchr(homes[i], '/');
         const int length = slash != NULL ? (int)(slash + 1 - homes[i]) : 0;
         if (snprintf(found, TSI_PATH_MAX, "%.*s%s", length, homes[i], last) < TSI_PATH_MAX &&
