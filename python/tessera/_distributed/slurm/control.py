@@ -58,6 +58,7 @@ class Job:
     ended_at: float = math.inf
     replace_at: float = math.inf  # a while before its workers drain
     limit: float = 0.0  # the longest time limit that Slurm has reported for this run
+    drain_at: float = math.inf  # by when its workers should have begun to drain by themselves
 
     @property
     def is_busy(self) -> bool:
@@ -211,12 +212,20 @@ class Control:
             working = working_seconds(limit, given.drain_time, given.lifetime - given.stagger)
             ahead = drain_seconds(working, given.drain_time)
             job.replace_at = time.monotonic() - report.used + working - ahead
-            job.limit = max(job.limit, limit)
-            is_cut = limit < job.limit - ROUNDING_SECONDS
-            if is_cut and report.left <= drain_seconds(job.limit, given.drain_time):
-                self._drain(job)
+            self._follow_limit(job, report)
         elif report.state in commands.QUEUED:
             job.limit = 0.0
+
+    def _follow_limit(self, job: Job, report: commands.Report) -> None:
+        """Drain a job that Slurm has shortened, perhaps before its first report."""
+        now, limit, drain = time.monotonic(), report.used + report.left, self._settings.drain_time
+        if limit > job.limit + ROUNDING_SECONDS:
+            job.limit, job.drain_at = limit, math.inf
+        due = now - report.used + working_seconds(limit, drain, math.inf)
+        job.drain_at = min(job.drain_at, due + ROUNDING_SECONDS)
+        is_cut = limit < job.limit - ROUNDING_SECONDS
+        if now >= job.drain_at or (is_cut and report.left <= drain_seconds(job.limit, drain)):
+            self._drain(job)
 
     def _drain(self, job: Job) -> None:
         """A preemption moves the end of a job, but Slurm does not signal the job's script."""
