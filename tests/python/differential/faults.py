@@ -59,10 +59,6 @@ def _rival_values(program: Program) -> Any:
     return VALUES if program.is_in_place else 100 * VALUES
 
 
-def _fail() -> None:
-    raise OSError(errno.EIO, "injected")
-
-
 def _kill() -> None:
     os.kill(os.getpid(), signal.SIGKILL)
 
@@ -77,12 +73,14 @@ class Trial:
         self.new = expected(self.old)
         self.allowed = [self.old.seen(), self.new]
         self.step_count = 0
+        self._failed_kind: str | None = None  # of the step with an error, while that is checked
 
     def _check(self, target: Target, what: str, allowed: list[dict] | None = None) -> None:
         self._counts[way := what.partition(" ")[0]] += 1
         seen = target.seen()
-        is_cut_short = way in ("copy", "kill", "full") and not self.program.is_in_place
-        if is_cut_short and {*ERRORS} & {*seen.values()}:
+        # If a file's record cannot be removed, the merge that it covers has not ended.
+        is_cut_short = way in ("copy", "kill", "full") or self._failed_kind == "os.remove"
+        if is_cut_short and not self.program.is_in_place and {*ERRORS} & {*seen.values()}:
             (target := target.copy_to("recovered")).recover()
             seen |= {name: x for name, x in target.seen().items() if seen[name] in ERRORS}
         for reader, found in seen.items():
@@ -131,11 +129,19 @@ class Trial:
         flag = pathlib.Path("fail")
         if step is None:
             flag.touch()
-        with contextlib.suppress(Exception), STEPS.calling(_at_step(step, _fail)):
+
+        def fail(kind: str) -> None:
+            if next(counter) == step:
+                self._failed_kind = kind
+                raise OSError(errno.EIO, "injected")
+
+        counter = itertools.count()
+        with contextlib.suppress(Exception), STEPS.calling(fail):
             later = target.call()
             dask.compute(later)
         flag.unlink(missing_ok=True)
         self._check(target.copy_to("failed"), f"failure at step {step}")
+        self._failed_kind = None
         if step is None and self.program.mode != "loaded":
             assert target.seen() != self.new, f"{self.program} has not failed"
             if not self.program.is_in_place:

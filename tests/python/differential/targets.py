@@ -35,7 +35,13 @@ class Program(NamedTuple):
     @property
     def is_in_place(self) -> bool:
         """Whether old elements may be overwritten, or a new store may exist before its elements."""
-        return self.mode != "w" or self.kind in ("hdf5", "stack")  # which change parts of a target
+        return self.mode != "w" and not self.has_draft
+
+    @property
+    def has_draft(self) -> bool:
+        """Whether it changes an existing file in a draft, with no definition that is published."""
+        is_drafted = self.kind in ("netcdf", "netcdf tree") and self.mode in ("a", "add")
+        return is_drafted and not self.is_deferred
 
 
 def _programs() -> list[Program]:
@@ -220,6 +226,11 @@ class Target:
 
     def recover(self) -> None:
         """Begin a write that changes nothing, which completes an interrupted commit."""
+        if self.program.kind == "hdf5":
+            da.to_hdf5(self.path, {})
+        elif self.program.kind.startswith("netcdf"):
+            engine = "netcdf4" if self.program.format == "classic" else self.program.format
+            xr.Dataset().to_netcdf(self.path, mode="a", engine=engine)
         with contextlib.suppress(Exception):  # the target may be an array, or no store
             group = "g" if self.program.kind == "zarr group" else None
             xr.Dataset().to_zarr(self.path, mode="r+", group=group, consolidated=False)

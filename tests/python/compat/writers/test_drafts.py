@@ -224,26 +224,69 @@ def test_an_update_of_netcdf3_costs_little_more_than_in_place(engine, update):
 
 
 @pytest.mark.parametrize("update", ["variable", "records", "attribute"])
-def test_an_interrupted_move_of_netcdf3_variables_is_undone(monkeypatch, update):
+def test_netcdf3_variables_move_in_a_copy_of_the_file(monkeypatch, update):
     netcdf3_file(PATH, "netcdf4")
-    before, identity, write = PATH.read_bytes(), PATH.stat().st_ino, os.pwrite
-    left = [0]
+    before, write, seen = PATH.read_bytes(), os.pwrite, set()
+    monkeypatch.setattr(os, "pwrite", lambda *args: seen.add(PATH.read_bytes()) or write(*args))
 
-    def failing(file, data, offset):
-        left[0] -= os.fstat(file).st_ino == identity
-        if left[0] == 0:
-            left[0] -= write(file, data[: len(data) // 2], offset) + 1
-            raise KeyboardInterrupt
-        return write(file, data, offset)
+    lazy(UPDATES[update]).to_netcdf(PATH, "a")
 
-    monkeypatch.setattr(os, "pwrite", failing)
-    for left[0] in range(1, 99, 3):
-        try:
-            lazy(UPDATES[update]).to_netcdf(PATH, "a")
-            break
-        except KeyboardInterrupt:
-            assert PATH.read_bytes() == before
-    assert PATH.stat().st_ino == identity and PATH.read_bytes() != before
+    assert seen == {before} != {PATH.read_bytes()}
+
+
+KILLED_APPEND = """
+import os, sys, tessera.array as da
+from tessera.array._ops.io.drafting import working_copy
+
+working_copy.BLOCK_BYTES, write, left = 2048, os.pwrite, int(sys.argv[1])
+
+def die_halfway(file, data, offset):
+    global left
+    left -= os.path.samestat(os.fstat(file), os.stat("a.h5"))
+    if left == 0:
+        write(file, data[: len(data) // 2], offset)
+        os.kill(os.getpid(), 9)
+    return write(file, data, offset)
+
+os.pwrite = die_halfway
+da.to_hdf5("a.h5", {"a": -da.arange(900.0), "c": da.ones(300)})
+"""
+
+
+def kill_append(step):
+    """Return the old bytes of the file, or None if the append had fewer steps."""
+    with h5py.File("a.h5", "w") as file:
+        file["a"] = file["b"] = np.arange(900.0)
+    before = pathlib.Path("a.h5").read_bytes()
+    words = [sys.executable, "-c", KILLED_APPEND, str(step)]
+    status = subprocess.run(words, check=False, timeout=PATIENCE).returncode
+    assert status in (0, -9)
+    return before if status else None
+
+
+@pytest.mark.parametrize("step", [1, 4, 6])
+def test_the_next_write_undoes_a_merge_that_was_killed(step):
+    before = kill_append(step)
+    assert before is not None and pathlib.Path("a.h5").read_bytes() != before
+    with pytest.raises(ValueError, match="unfinished write"):
+        da.from_hdf5("a.h5", "b")
+
+    da.to_hdf5("a.h5", {})
+
+    assert pathlib.Path("a.h5").read_bytes() == before and os.listdir() == ["a.h5"]
+
+
+def test_a_merge_is_not_undone_in_a_file_that_another_program_has_written_since():
+    assert kill_append(6)
+    with h5py.File("a.h5", "w") as file:
+        file["d"] = np.arange(9000.0)
+    later = os.stat("a.h5").st_mtime + 2
+    os.utime("a.h5", (later, later))
+
+    da.to_hdf5("a.h5", "e", da.ones(3))
+
+    with h5py.File("a.h5") as file:
+        assert list(file) == ["d", "e"] and np.array_equal(file["d"], np.arange(9000.0))
 
 
 def sparse_copy():

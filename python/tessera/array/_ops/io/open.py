@@ -3,6 +3,7 @@
 
 from __future__ import annotations
 
+import contextlib
 import os
 from collections.abc import Iterable, Mapping, Sequence
 from typing import TYPE_CHECKING, Any
@@ -10,6 +11,7 @@ from typing import TYPE_CHECKING, Any
 import numpy as np
 
 from tessera import _core
+from tessera._graph.layout.parts import follows_dask, with_chunks
 from tessera._runtime.sessions import current
 from tessera._serialize.tokens import with_name
 from tessera._util import shared_files
@@ -27,11 +29,11 @@ from tessera.array._base.dtypes import has_native_order, is_encoded
 from tessera.array._functions.sliced import chunks_for
 from tessera.array._ops import convert
 from tessera.array._ops.convert import expression_of
+from tessera.array._ops.io import stack_commit
 from tessera.array._ops.io.entry import Entry as Entry
 from tessera.array._ops.io.entry import NativeDataset, entry_of
 from tessera.array._ops.io.files import native_text
 from tessera.array._ops.io.npy import has_encoded, open_encoded, open_raw, save_slabs, staging_for
-from tessera.array._ops.io.unfinished import WHOLE, UnfinishedFile
 from tessera.array._ops.manipulation.join import concatenate, stack
 
 if TYPE_CHECKING:
@@ -400,7 +402,8 @@ def from_npy_stack(
     new_axis : bool, default False
         Stack the files along a new axis at position `axis`, instead of concatenating them.
     chunks : int, tuple, dict or str, optional
-        Chunk sizes of the result, in any form that `rechunk` accepts.
+        Chunk sizes of the result, in any form that `rechunk` accepts. By default, each file that
+        `to_npy_stack` has written is one chunk, as in Dask.
     salvage : bool, optional
         Also read the elements that an unfinished write covers, as in `open_store`.
 
@@ -415,14 +418,18 @@ def from_npy_stack(
     parameters.
     """
     salvage = salvages() if salvage is None else salvage
+    has_own_chunks = False
     if isinstance(dirname, (str, os.PathLike)):
         folder = shared_files.fresh(os.path.expanduser(dirname))
+        with contextlib.suppress(OSError):  # the record then refuses the stack
+            stack_commit.complete(folder)
         with salvaging(salvage):
             require_finished_file(f"{folder}/info")
         info = _read_info(folder)
         count = sum(name.endswith(".npy") and name[:-4].isdigit() for name in os.listdir(folder))
         if info is not None:
             count, axis = len(info["chunks"][info["axis"]]), info["axis"] if axis is None else axis
+            has_own_chunks = axis == info["axis"] and not new_axis and follows_dask()
         dirname = [f"{folder}/{number}.npy" for number in range(count)]
     files = tuple(os.fsencode(os.path.expanduser(path)) for path in dirname), axis or 0, new_axis
     is_salvaged = salvage and any(has_file_record(os.fsdecode(path)) for path in files[0])
@@ -433,22 +440,9 @@ def from_npy_stack(
     x: Array = _core.open_stack(current(), *files, ())
     if chunks is not None:
         x = _core.open_stack(current(), *files, normalize(chunks, x.shape, x.itemsize))
+    elif has_own_chunks and tuple(map(sum, info["chunks"])) == x.shape:
+        x = with_chunks(x, info["chunks"])
     return x
-
-
-def _publish_stack(staging: str, folder: str, names: list[str]) -> None:
-    """Files that the old stack lacks get the mode of its first one."""
-    import shutil
-
-    model = f"{folder}/{names[0]}"
-    for name in names if os.path.exists(model) else ():
-        if not os.path.exists(f"{folder}/{name}"):
-            shutil.copymode(model, f"{staging}/{name}")
-    record = UnfinishedFile(f"{folder}/info")
-    record.add([WHOLE])
-    for name in names:
-        _core.publish_file(os.fsencode(f"{staging}/{name}"), os.fsencode(f"{folder}/{name}"), False)
-    record.remove([WHOLE])
 
 
 def to_npy_stack(dirname: Location, x: Any, axis: int = 0) -> None:
@@ -491,7 +485,7 @@ def to_npy_stack(dirname: Location, x: Any, axis: int = 0) -> None:
             save_slabs(x, axis, [f"{staging}/{name}" for name in names[:-1]], f"{staging}/all")
             with open(f"{staging}/info", "wb") as file:
                 pickle.dump({"chunks": chunks, "dtype": x.dtype, "axis": axis}, file)
-            _publish_stack(staging, folder, names)
+            stack_commit.commit(staging, folder, names)
     finally:
         if is_new and not os.listdir(folder):
             os.rmdir(folder)

@@ -483,7 +483,8 @@ def test_a_stack_replaces_a_longer_one(tmp_path):
     da.to_npy_stack(tmp_path, da.ones(6, chunks=1))
     da.to_npy_stack(tmp_path, da.arange(6, chunks=3))
     same(da.from_npy_stack(tmp_path), np.arange(6))
-    np.testing.assert_array_equal(dask.array.from_npy_stack(tmp_path), np.arange(6))
+    np.testing.assert_array_equal(theirs := dask.array.from_npy_stack(tmp_path), np.arange(6))
+    assert da.from_npy_stack(tmp_path).chunks == theirs.chunks == ((3, 3),)
 
 
 def test_a_stack_is_computed_once_and_a_failure_leaves_nothing(tmp_path):

@@ -15,6 +15,7 @@ from typing import NamedTuple
 from tessera.array._base.records import UNFINISHED
 
 PATTERN = re.compile(r"\.([0-9a-f]{12})-([0-9a-f]{12})-(\d+)-(\d+)-[0-9a-f]{8}\.partial")
+UNDO = ".tessera-undo"  # ends the name of the log of a merge
 IDLE_SECONDS_MAX = 24 * 3600  # of a draft whose process cannot be observed from here
 LISTING_SHARE = 0.01  # of the time, at most, is spent on listing a large directory again
 
@@ -106,6 +107,7 @@ def remove_abandoned(folder: str, target: str) -> None:
                 if match[1] == wanted and _is_abandoned(
                     path, match[2], *map(int, match.group(3, 4))
                 ):
-                    with contextlib.suppress(FileNotFoundError):  # the record of a held definition
-                        os.unlink(os.path.join(folder, f".{match[0]}{UNFINISHED}"))
+                    for end in UNFINISHED, UNDO:  # which a held definition may have
+                        with contextlib.suppress(FileNotFoundError):
+                            os.unlink(os.path.join(folder, f".{match[0]}{end}"))
                     os.unlink(path)

@@ -20,8 +20,12 @@ from typing import Any
 from tessera import _core
 from tessera._util.file_version import FileVersion, version_of
 from tessera._util.urls import split_url
-from tessera.array._ops.io.drafting import draft_names
-from tessera.array._ops.io.drafting.working_copy import LockedError, WorkingCopy
+from tessera.array._ops.io.drafting import draft_names, undo_log
+from tessera.array._ops.io.drafting.working_copy import (
+    LockedError,
+    WorkingCopy,
+    undo_interrupted_merge,
+)
 from tessera.array._ops.io.unfinished import WHOLE, UnfinishedFile
 
 _drafts: weakref.WeakValueDictionary[str, Draft] = weakref.WeakValueDictionary()
@@ -49,6 +53,7 @@ def _publish(name: str, path: str) -> None:
 def _remove_held(path: str, process: int) -> None:
     if os.getpid() == process:
         with contextlib.suppress(OSError):
+            undo_log.discard(path)
             UnfinishedFile(path).remove([WHOLE])
             os.unlink(path)
 
@@ -66,8 +71,15 @@ class Draft:
         self._failure: BaseException | None = None
         self._observers: list[Callable[[BaseException | None], object]] = []
 
+    def recover(self) -> None:
+        """Undo a merge into the file that was cut short."""
+        if undo_log.exists(self.target):
+            with self.lock:
+                undo_interrupted_merge(self.target)
+
     def remove_abandoned(self) -> None:
         """Remove the drafts of the same file that killed processes have left."""
+        self.recover()  # which needs one of them
         draft_names.remove_abandoned(os.path.dirname(self.name), self.target)
 
     @property
@@ -134,7 +146,8 @@ class Draft:
 
     def _end(self) -> None:
         with contextlib.suppress(OSError):  # the next write of the file removes it
-            self._remove()
+            if not undo_log.exists(self.target):  # or else it has old blocks of the file
+                self._remove()
         failure, observers = self._failure, self._observers
         self._copy, self._failure, self._observers = None, None, []
         for observer in observers:
@@ -220,7 +233,9 @@ def draft_of(target: Any, size: int) -> Draft | None:
     if (folder := _folder_for(path, size)) is None:
         return None
     with _registering:
-        return _drafts.setdefault(path, Draft(path, folder))
+        draft = _drafts.setdefault(path, Draft(path, folder))
+    draft.recover()
+    return draft
 
 
 def begin(

@@ -14,10 +14,13 @@ import time
 from collections.abc import Collection, Iterable, Iterator
 from typing import NamedTuple
 
+from tessera import _core
 from tessera._util.file_version import version_of
 from tessera._util.thresholds import threshold
+from tessera.array._ops.io.drafting import draft_names, undo_log
 from tessera.array._ops.io.drafting.extents import Range, extents_of
-from tessera.array._ops.io.unfinished import UnfinishedFile, canonical_name
+from tessera.array._ops.io.drafting.undo_log import UndoLog
+from tessera.array._ops.io.unfinished import WHOLE, UnfinishedFile, canonical_name
 
 BLOCK_BYTES = 2**18
 MOVE_BYTES_MAX = 2**28
@@ -71,9 +74,22 @@ def _write(file: int, data: bytes, offset: int) -> None:
         done += os.pwrite(file, memoryview(data)[done:], offset + done)
 
 
-def _copy(source: int, target: int, ranges: Iterable[Range], shift: int = 0) -> None:
+def _copy(source: int, target: int, ranges: Iterable[Range]) -> None:
     for offset, size in _blocks(ranges):
-        _write(target, os.pread(source, size, offset), offset + shift)
+        _write(target, os.pread(source, size, offset), offset)
+
+
+def _copy_logged(copy: int, original: int, ranges: Iterable[Range], log: UndoLog) -> None:
+    for offset, size in _blocks(ranges):
+        log.touch()
+        _write(original, os.pread(copy, size, offset), offset)
+
+
+def _restore(original: int, copy: int, size: int, blocks: Iterable[Range], log: UndoLog) -> None:
+    """Undo a merge. If that is interrupted, it can be repeated."""
+    log.touch()
+    os.ftruncate(original, size)
+    _copy_logged(copy, original, blocks, log)
 
 
 def _total(ranges: Iterable[Range]) -> int:
@@ -122,6 +138,30 @@ def _take_lock(file: int, kind: int) -> bool:
     except OSError as error:
         return not isinstance(error, BlockingIOError)  # a file system may have no locks
     return True
+
+
+def _has_stopped(owner: str, original: int) -> bool:
+    """A merge holds a lock on the file. So may a reader, which matters only for other hosts."""
+    if draft_names.is_local(owner):
+        return owner == draft_names.owner() or draft_names.has_ended(owner)
+    is_free = _take_lock(original, fcntl.LOCK_EX)
+    _take_lock(original, fcntl.LOCK_UN)
+    return is_free
+
+
+def undo_interrupted_merge(path: str) -> None:
+    """Give a file its old contents back if a merge was cut short. No other thread is merging."""
+    with contextlib.ExitStack() as stack, contextlib.suppress(FileNotFoundError):
+        original = stack.enter_context(open(path, "r+b", 0)).fileno()
+        if (merge := stack.enter_context(undo_log.interrupted_merge(path))) is not None:
+            if not _has_stopped(merge.owner, original):
+                raise OSError(f"cannot write {path}: another process is writing it")
+            if merge.can_be_undone:
+                copy = stack.enter_context(open(merge.draft, "rb", 0)).fileno()
+                _restore(original, copy, merge.size, merge.blocks, merge.log)
+                UnfinishedFile(path).remove([WHOLE], but=merge.variables)
+                os.unlink(merge.draft)
+    undo_log.discard(path)
 
 
 class WorkingCopy:
@@ -195,81 +235,65 @@ class WorkingCopy:
             for old, place in _moves(self._extents[name], now.get(name, ()))
             for offset, count in _blocks([old])
         ]
-        return sorted(moves, reverse=True) if any(x.offset != x.place for x in moves) else []
+        return moves if any(x.offset != x.place for x in moves) else []
 
-    def _merge_by_shifting(self, original: int, copy: int, moves: list[Move]) -> None:
-        """Move the omitted elements within the original, from the last to the first.
-
-        The original's other bytes are saved behind the end of the copy, so that all can be undone.
-        """
-        size, saved = os.fstat(copy).st_size, _complement(self._holes, self._size)
-        _copy(original, copy, saved, shift=size)
-        latest: tuple[int, bytes] | None = None
-        self._is_intact = False
-        try:
-            _copy(copy, original, [(self._size, size)])  # a full disk fails here
-            for index, move in enumerate(moves):
-                latest = index, os.pread(original, move.size, move.offset)
-                _write(original, latest[1], move.place)
-            _copy(copy, original, _complement(((x.place, x.place + x.size) for x in moves), size))
-        except BaseException:
-            if latest is not None:
-                _write(original, latest[1], moves[latest[0]].offset)
-                for move in reversed(moves[: latest[0]]):
-                    _write(original, os.pread(original, move.size, move.place), move.offset)
-                _copy(copy, original, [(size + start, size + end) for start, end in saved], -size)
-            os.ftruncate(original, self._size)
-            self._is_intact = True
-            raise
-        os.ftruncate(original, size)
-
-    def _move_tail(self, original: int, copy: int, end: int) -> None:
+    def _move_tail(self, original: int, copy: int, end: int, log: UndoLog) -> None:
         """The copy shrinks from its end as the original grows, so the disk needs little more room."""
         step = min(max(shutil.disk_usage(self._path).free // 2, 4096), MOVE_BYTES_MAX)
         while end > self._size:
             start = max(self._size, end - step)
-            _copy(copy, original, [(start, end)])
+            _copy_logged(copy, original, [(start, end)], log)
             os.ftruncate(copy, end := start)
         os.close(os.dup(original))  # network file systems report a full disk only on closing
 
-    def _merge_by_exchanging(self, original: int, copy: int) -> None:
+    def _exchange(self, original: int, copy: int, log: UndoLog) -> None:
         """The new bytes at the end come first, because no reader looks at them yet.
 
         Each changed block is then exchanged with the copy's, from which it can be restored.
         """
-        size, exchanged = os.fstat(copy).st_size, list[Range]()
+        size = os.fstat(copy).st_size
         self._is_intact = False
         try:
-            self._move_tail(original, copy, size)
+            self._move_tail(original, copy, size, log)
             for offset, count in _blocks(_complement(self._holes, min(size, self._size))):
                 old, new = os.pread(original, count, offset), os.pread(copy, count, offset)
                 if old != new:
                     _write(copy, old, offset)
-                    exchanged.append((offset, offset + count))
+                    log.add(offset, offset + count)
                     _write(original, new, offset)
+            if size < self._size:
+                _copy(original, copy, [(size, self._size)])
+                log.add(size, self._size)
+                os.ftruncate(original, size)
         except BaseException:
-            os.ftruncate(original, self._size)
-            _copy(copy, original, exchanged)
+            _restore(original, copy, self._size, log.blocks, log)
             self._is_intact = True
             raise
-        os.ftruncate(original, size)
+
+    def _require_untouched(self, copy: int, omitted: Iterable[Range]) -> None:
+        if not all(_is_zero(copy, *one) for one in omitted):
+            raise OSError(f"cannot write {self._path}: another variable would change too")
+
+    def _replace(self, moves: list[Move]) -> None:
+        """Complete a copy whose variables have moved, and put it in the place of the original."""
+        with self._opened(allows_readers=True) as (original, copy):
+            self._require_untouched(copy, _joined((x.place, x.place + x.size) for x in moves))
+            for move in moves:
+                _write(copy, os.pread(original, move.size, move.offset), move.place)
+        self.check_original()
+        _core.publish_file(os.fsencode(self._temporary), os.fsencode(self._path), False)
 
     def merge(self) -> None:
         """Give the original the contents of the copy, or leave it as it was if that fails."""
-        moves = self._moved_blocks()
-        with (
-            self._opened(allows_readers=True) as (original, copy),  # tasks may have opened it
-            UnfinishedFile(self._path).patching(lambda: self._is_intact),
-        ):
-            omitted = _joined((x.place, x.place + x.size) for x in moves) or self._holes
-            if not all(_is_zero(copy, *one) for one in omitted):
-                raise OSError(f"cannot write {self._path}: another variable would change too")
-            if moves and all(move.place >= move.offset for move in moves):
-                self._merge_by_shifting(original, copy, moves)
-            else:
-                for move in moves:  # the library has reordered the variables
-                    _write(copy, os.pread(original, move.size, move.offset), move.place)
-                self._holes = [] if moves else self._holes
-                self._merge_by_exchanging(original, copy)
+        if moves := self._moved_blocks():
+            self._replace(moves)
+            return
+        with self._opened(allows_readers=True) as (original, copy):  # tasks may have opened it
+            self._require_untouched(copy, self._holes)
+            with (
+                undo_log.logging_merge(self._path, self._temporary, self._size) as log,
+                UnfinishedFile(self._path).patching(lambda: self._is_intact),
+            ):
+                self._exchange(original, copy, log)
             with contextlib.suppress(OSError):  # the system's own clock may not have ticked
                 os.utime(original, ns=(time.time_ns(),) * 2)
