@@ -249,6 +249,16 @@ def test_a_job_drains_in_the_grace_time_of_a_preemption(site):
         assert (site / "cancelled").read_text() == "--batch --signal=TERM 1\n"
 
 
+def test_a_job_drains_if_it_is_preempted_before_its_first_report(site):
+    (site / "1.time").write_text("0:05|29:55")  # which the job's own script sees
+    squeue = site / "bin" / "squeue"
+    shortening = '[ -z "$SLURM_JOB_ID" ] || echo "28:00|2:00" >1.time\n'
+    squeue.write_text(squeue.read_text() + shortening)
+    with cluster_of(1):
+        log = site / "slurm-1.out"
+        until(lambda: log.exists() and "the workers drain" in log.read_text())
+
+
 def test_a_job_does_not_drain_at_a_limit_that_was_extended(site):
     (site / "1.time").write_text("26:57|3:03")
     squeue = site / "bin" / "squeue"
