@@ -14,6 +14,7 @@
 #include <stdlib.h>
 #include <string.h>
 #include <sys/mman.h>
+#include <sys/stat.h>
 #include <unistd.h>
 
 #include "engine/base/boot.h"
@@ -231,6 +232,21 @@ this_clock(void)
     return clock_id;
 }
 
+uint64_t
+tsi_origin_process(void)
+{
+    struct stat space = {0}; // in which the number of the process has a meaning
+    (void)stat("/proc/self/ns/pid", &space);
+    const uint64_t facts[] = {this_clock(), space.st_ino, (uint64_t)getpid()};
+    return tsi_checksum(facts, sizeof facts) >> 11 | 1; // 53 bits are exact in JSON
+}
+
+uint64_t
+tsi_origin_client(const struct tsi_origin *origin)
+{
+    return origin == nullptr || origin->clock_id == 0 ? tsi_origin_process() : origin->process;
+}
+
 // Copies the known links, the most recently used first. The mutex is held.
 static bool
 copy_links(struct tsi_origin *origin)
@@ -277,6 +293,7 @@ tsi_origin_describe(struct tsi_origin *origin)
         }
     }
     origin->clock_id = this_clock();
+    origin->process = tsi_origin_process();
     origin->sent_ns = (int64_t)tsi_clock_wall_ns();
     return has_memory;
 }

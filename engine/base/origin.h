@@ -34,6 +34,7 @@ struct tsi_origin {
     int64_t sent_ns;   // by that clock
     int link_count;
     struct tsi_origin_link *links; // the most recently used first
+    uint64_t process;              // the client's tsi_origin_process(); 0 if it was not sent
     // The rest does not travel.
     struct tsi_arena arena; // of the links, on the client
     uint64_t arrived;       // tsi_shared_fs_now() when this process got the job
@@ -46,6 +47,12 @@ bool tsi_origin_resolve(const char *path, char out[TSI_PATH_MAX]);
 // The same for a path that the user has not typed, such as a member of a resolved directory. The
 // caller has already opened or refreshed it.
 bool tsi_origin_resolve_member(const char *path, char out[TSI_PATH_MAX]);
+
+// A number other than 0 that tells this process from all others, also from its children.
+uint64_t tsi_origin_process(void);
+
+// The same for the client of a job. `origin` may be NULL.
+uint64_t tsi_origin_client(const struct tsi_origin *origin);
 
 // Describes this host for a job that is about to be sent. Links that have been pointed elsewhere
 // are left out. Returns false if memory is out.

@@ -407,6 +407,10 @@ take_origin(struct decoder *decoder, struct tsi_origin *origin)
         link->resolved = take_text(decoder);
         is_valid = !in->failed && link->typed[0] == '/' && link->resolved[0] == '/';
     }
+    if (is_valid && tsi_unpacker_left(in) > 0) {
+        origin->process = tsi_unpacker_take_uint(in);
+        is_valid = origin->process != 0;
+    }
     if (!is_valid) {
         tsi_unpacker_fail(in);
     }

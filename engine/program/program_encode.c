@@ -280,6 +280,9 @@ put_origin(struct encoder *encoder, const struct tsi_origin *origin)
         put_text(encoder, origin->links[i].typed);
         put_text(encoder, origin->links[i].resolved);
     }
+    if (origin->process != 0) {
+        tsi_packer_put_uint(&encoder->out, origin->process);
+    }
 }
 
 static void

@@ -9,6 +9,7 @@
 #include <unistd.h>
 
 #include "engine/base/file_version.h"
+#include "engine/base/origin.h"
 #include "engine/base/shared_fs.h"
 #include "engine/base/vec.h"
 #include "engine/storage/backend/permissions.h"
@@ -76,6 +77,12 @@ publish_file(PyObject *, PyObject *args)
     const tess_status status = tsi_publish(&publication, &error);
     PyEval_RestoreThread(state);
     return status == TESS_OK ? Py_NewRef(Py_None) : tsi_py_raise(status, error.text);
+}
+
+static PyObject *
+process_mark(PyObject *, PyObject *)
+{
+    return PyLong_FromUnsignedLongLong(tsi_origin_process());
 }
 
 static PyObject *
@@ -163,6 +170,8 @@ PyMethodDef tsi_py_draft_methods[] = {
     {"inherit_permissions", inherit_permissions, METH_VARARGS,
      "inherit_permissions(fresh, old, document, /)\n--\n\n"
      "Give a tree the permissions of an old directory, and its files those of the document."},
+    {"process_mark", process_mark, METH_NOARGS,
+     "process_mark()\n--\n\nReturn the number by which records of writes name this process."},
     {"publish_file", publish_file, METH_VARARGS,
      "publish_file(temporary, path, is_durable, /)\n--\n\n"},
     {NULL, NULL, 0, NULL},

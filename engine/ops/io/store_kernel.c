@@ -222,14 +222,17 @@ tsi_function_read_joined(tess_task *task)
 // Chunks of another array with the same name may decode without an error, so the document has the
 // last word.
 static tess_status
-read_checked(const struct tsi_layout *layout, const struct tsi_objects *objects,
-             const struct tsi_part *part, unsigned char *workspace, struct tsi_error *error)
+read_local(const struct tsi_layout *layout, const struct tsi_objects *objects,
+           const struct tsi_part *part, unsigned char *workspace, struct tsi_error *error)
 {
-    const tess_status status = tsi_layout_read(layout, objects, part, workspace, error);
+    bool has_records = false;
+    tess_status status = tsi_zarr_doubt_check(objects, layout, part, &has_records, error);
+    status = status == TESS_OK ? tsi_layout_read(layout, objects, part, workspace, error) : status;
     return status == TESS_OK ? tsi_zarr_check_document(objects, layout, true, error) : status;
 }
 
-// The same on a server, where tasks share their checks.
+// The same on a server, where tasks share their checks, and look for records once in a job. Records
+// concern only some parts, so a check that finds any serves no other task.
 static tess_status
 read_remote(const struct tsi_layout *layout, const struct tsi_objects *objects,
             const struct tsi_part *part, unsigned char *workspace, struct tsi_error *error)
@@ -242,10 +245,18 @@ read_remote(const struct tsi_layout *layout, const struct tsi_objects *objects,
     dated.dates = &dates;
     struct tsi_witness witness = tsi_witness_enter(mark);
     tess_status status = tsi_layout_read(layout, &dated, part, workspace, error);
-    const bool must_check = status == TESS_OK && layout->witness[0] != '\0' &&
-                            tsi_witness_must_check(&witness, &dates, objects->task);
-    status = must_check ? tsi_zarr_check_document(&dated, layout, true, error) : status;
-    tsi_witness_leave(&witness, must_check && status == TESS_OK ? &dates : NULL);
+    const bool can_check =
+        layout->witness[0] != '\0' || tsi_zarr_doubt_is_possible(objects, layout);
+    const bool must_check =
+        status == TESS_OK && can_check && tsi_witness_must_check(&witness, &dates, objects->task);
+    bool has_records = false;
+    if (must_check && tsi_witness_must_list(&witness, objects->access.since)) {
+        status = tsi_zarr_doubt_check(objects, layout, part, &has_records, error);
+    }
+    if (must_check && status == TESS_OK) {
+        status = tsi_zarr_check_document(&dated, layout, true, error);
+    }
+    tsi_witness_leave(&witness, must_check && status == TESS_OK && !has_records ? &dates : NULL);
     return status;
 }
 
@@ -253,11 +264,8 @@ static tess_status
 read_sound(const struct tsi_layout *layout, const struct tsi_objects *objects,
            const struct tsi_part *part, unsigned char *workspace, struct tsi_error *error)
 {
-    const tess_status status = tsi_zarr_doubt_check(objects, layout, part, error);
-    return status == TESS_OK
-               ? (tsi_backend_of(&layout->location)->is_remote ? read_remote : read_checked)(
-                     layout, objects, part, workspace, error)
-               : status;
+    return (tsi_backend_of(&layout->location)->is_remote ? read_remote : read_local)(
+        layout, objects, part, workspace, error);
 }
 
 static tess_status

@@ -11,6 +11,7 @@
 #include "engine/base/clock.h"
 #include "engine/base/gate.h"
 #include "engine/base/number.h"
+#include "engine/base/shared_fs.h"
 #include "engine/base/thread.h"
 
 #define ARRAYS_MAX 128
@@ -33,6 +34,7 @@ struct tsi_witness_array {
     uint64_t failed_ticket; // and have failed for the others up to this one
     int64_t answered;       // the Date of the last check that succeeded; 0: it has expired
     uint64_t checked_ns;
+    uint64_t listed; // when the last check began that looked for records and succeeded
 };
 
 static pthread_mutex_t mutex = PTHREAD_MUTEX_INITIALIZER;
@@ -155,6 +157,16 @@ tsi_witness_must_check(struct tsi_witness *witness, const struct tsi_witness_dat
     return must_check;
 }
 
+bool
+tsi_witness_must_list(struct tsi_witness *witness, uint64_t since)
+{
+    pthread_mutex_lock(&mutex);
+    const bool must = witness->array == nullptr || since == 0 || witness->array->listed <= since;
+    pthread_mutex_unlock(&mutex);
+    witness->listed = must ? tsi_shared_fs_now() : 0;
+    return must;
+}
+
 void
 tsi_witness_leave(struct tsi_witness *witness, const struct tsi_witness_dates *checked)
 {
@@ -165,6 +177,9 @@ tsi_witness_leave(struct tsi_witness *witness, const struct tsi_witness_dates *c
     pthread_mutex_lock(&mutex);
     array->user_count--;
     array->reading_count -= witness->is_reading;
+    if (checked != nullptr && witness->listed > array->listed) {
+        array->listed = witness->listed;
+    }
     if (witness->is_checking) {
         array->is_being_checked = false;
         *(checked != NULL ? &array->passed_ticket : &array->failed_ticket) =

@@ -23,6 +23,7 @@ struct tsi_witness {
     bool is_reading;
     bool is_checking;        // for others too
     uint64_t covered_ticket; // the last one of those that its check serves
+    uint64_t listed;         // tsi_shared_fs_now() when it began to look for records, or 0
 };
 
 // Called before the chunks of the array with this `mark` are requested.
@@ -32,6 +33,10 @@ struct tsi_witness tsi_witness_enter(uint64_t mark);
 // if that has succeeded. Otherwise, and if `task` is cancelled, the caller checks the document.
 bool tsi_witness_must_check(struct tsi_witness *witness, const struct tsi_witness_dates *dates,
                             const tess_task *task);
+
+// Whether the caller's check must also look for the records of unfinished writes, because no check
+// has since the moment `since` at which its job arrived.
+bool tsi_witness_must_list(struct tsi_witness *witness, uint64_t since);
 
 // `checked` has the dates of the caller's own check if that has succeeded, and is NULL otherwise.
 void tsi_witness_leave(struct tsi_witness *witness, const struct tsi_witness_dates *checked);

@@ -9,6 +9,7 @@
 #include <string.h>
 
 #include "engine/base/checksum.h"
+#include "engine/base/origin.h"
 #include "engine/storage/backend/survey.h"
 #include "engine/storage/zarr/zarr.h"
 #include "engine/storage/zarr/zarr_record.h"
@@ -29,15 +30,29 @@ struct reading {
     const struct tsi_objects *array;
     const struct tsi_layout *layout;
     const struct tsi_part *part;
+    bool *has_found; // a record of another write, whatever it covers
 };
 
-static bool
-can_have_records(const struct tsi_objects *array, const struct tsi_layout *layout)
+bool
+tsi_zarr_doubt_is_possible(const struct tsi_objects *array, const struct tsi_layout *layout)
 {
     const struct tsi_backend *backend = tsi_backend_of(array->location);
     return (backend->has_files || backend->is_remote) && !tsi_layout_is_hdf5(layout) &&
            layout->keys != TSI_KEYS_NAME && tsi_objects_can_list(array) &&
-           !array->location->forbidden_is_missing;
+           !array->location->forbidden_is_missing && !layout->salvages;
+}
+
+// A user may be allowed to read an array, but not to list it. Any other failure may hide a record.
+static tess_status
+list_records(const struct tsi_objects *holder, struct tsi_names *names, struct tsi_error *error)
+{
+    const tess_status status =
+        tsi_zarr_record_names(holder, TSI_ZARR_RECORD_UNFINISHED, names, error);
+    if (status != TESS_OK && status != TESS_EACCESS) {
+        tsi_error_prefix(error,
+                         "cannot look for unfinished writes (the option `salvage` skips this)");
+    }
+    return status == TESS_EACCESS ? TESS_OK : status;
 }
 
 static bool
@@ -68,17 +83,15 @@ tess_status
 tsi_zarr_doubt_note(struct tsi_entry *entry, struct tsi_error *error)
 {
     struct tsi_layout *layout = &entry->layout;
-    struct tsi_location location = layout->location;
-    const struct tsi_objects array = {.location = &location, .prefix = layout->name};
+    const struct tsi_objects array = {.location = &layout->location, .prefix = layout->name};
     struct tsi_names names = {.arena = &entry->arena};
     struct group group;
-    if (!can_have_records(&array, layout)) {
+    if (!tsi_zarr_doubt_is_possible(&array, layout)) {
         return TESS_OK;
     }
-    location.attempts = 1; // a bucket that cannot be listed must not delay its readers
-    tess_status status = tsi_zarr_record_names(&array, TSI_ZARR_RECORD_UNFINISHED, &names, NULL);
+    tess_status status = list_records(&array, &names, error);
     if (status == TESS_OK && find_group(&array, &group)) {
-        status = tsi_zarr_record_names(&group.objects, TSI_ZARR_RECORD_UNFINISHED, &names, NULL);
+        status = list_records(&group.objects, &names, error);
     }
     const size_t count = names.list.count;
     int64_t *marks = count > 0 ? tsi_arena_alloc(&entry->arena, count * sizeof *marks) : NULL;
@@ -86,12 +99,12 @@ tsi_zarr_doubt_note(struct tsi_entry *entry, struct tsi_error *error)
         marks[i] = mark_of(names.list.items[i]);
     }
     tsi_vec_fini(&names.list);
-    if (status == TESS_ENOMEM || (count > 0 && marks == NULL)) {
+    if (count > 0 && marks == NULL) {
         return tsi_entry_no_memory(error);
     }
     layout->records.marks = marks;
     layout->records.count = count;
-    return TESS_OK;
+    return status;
 }
 
 static bool
@@ -237,6 +250,17 @@ covers(const struct reading *reading, const json_t *record, const char *key, con
     return meets(reading->part, record, NULL);
 }
 
+static bool
+may_be_own(const struct reading *reading, const json_t *record, const char *name)
+{
+    const uint64_t client = tsi_origin_client(reading->array->access.origin);
+    const json_t *process = json_object_get(record, "process");
+    // The jobs and records of 0.6.0, which a journal may bring back, name no process.
+    const bool is_of_client = client != 0 ? (uint64_t)json_integer_value(process) == client
+                                          : json_object_get(record, "owner") != nullptr;
+    return is_of_client && !was_noted(reading->layout, name);
+}
+
 static tess_status
 check_record(const struct reading *reading, const struct tsi_objects *holder, const char *name,
              const char *variable, struct tsi_error *error)
@@ -251,9 +275,9 @@ check_record(const struct reading *reading, const struct tsi_objects *holder, co
     if (status == TESS_OK && !get.is_missing) {
         struct tsi_error ignored;
         (void)tsi_json_parse((struct tsi_span){get.into, get.bytes}, key, &record, &ignored);
-        const bool may_be_own =
-            json_object_get(record, "owner") != NULL && !was_noted(reading->layout, name);
-        if (!may_be_own && covers(reading, record, key, variable)) {
+        const bool counts = !may_be_own(reading, record, name);
+        *reading->has_found = *reading->has_found || counts;
+        if (counts && covers(reading, record, key, variable)) {
             status = tsi_error_set(error, TESS_EFORMAT, TSI_ENTRY_DOUBT "%s", "this part", path);
         }
     }
@@ -269,8 +293,7 @@ check_records(const struct reading *reading, struct tsi_objects holder, const ch
 {
     struct tsi_arena arena = {0};
     struct tsi_names names = {.arena = &arena};
-    tess_status status = tsi_zarr_record_names(&holder, TSI_ZARR_RECORD_UNFINISHED, &names, error);
-    status = status == TESS_EACCESS && variable != NULL ? TESS_OK : status;
+    tess_status status = list_records(&holder, &names, error);
     const bool opens = status == TESS_OK && variable != NULL && names.list.count > 0;
     status = opens ? tsi_objects_open(&holder, error) : status;
     for (size_t i = 0; i < names.list.count && status == TESS_OK; i++) {
@@ -286,12 +309,12 @@ check_records(const struct reading *reading, struct tsi_objects holder, const ch
 
 tess_status
 tsi_zarr_doubt_check(const struct tsi_objects *array, const struct tsi_layout *layout,
-                     const struct tsi_part *part, struct tsi_error *error)
+                     const struct tsi_part *part, bool *has_records, struct tsi_error *error)
 {
-    const struct reading reading = {array, layout, part};
+    const struct reading reading = {array, layout, part, has_records};
     struct group group;
-    if (layout->salvages || !can_have_records(array, layout) ||
-        (tsi_backend_of(array->location)->is_remote && layout->records.count == 0)) {
+    *has_records = false;
+    if (!tsi_zarr_doubt_is_possible(array, layout)) {
         return TESS_OK;
     }
     const tess_status status = check_records(&reading, *array, NULL, error);

@@ -10,6 +10,7 @@
 #include <string.h>
 #include <unistd.h>
 
+#include "engine/base/origin.h"
 #include "engine/storage/backend/survey.h"
 #include "engine/storage/zarr/zarr.h"
 
@@ -116,7 +117,9 @@ print(struct tsi_arena *arena, const struct tsi_zarr_record *record)
                   record->stored_bytes >= 0 ? json_integer(record->stored_bytes) : json_null());
     const bool is_made =
         document != NULL &&
-        (!record->has_owner || json_object_set_new(document, "owner", json_string("engine")) == 0);
+        (!record->has_owner ||
+         json_object_update_new(document, json_pack("{ss sI}", "owner", "engine", "process",
+                                                    (json_int_t)tsi_origin_process())) == 0);
     const char *text = is_made ? tsi_json_print(arena, document) : NULL;
     json_decref(document);
     return text;

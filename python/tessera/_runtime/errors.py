@@ -47,6 +47,10 @@ class FormatError(ValueError):
     has_other_reader = False  # another library will read it in the next plan
 
 
+class VirtualSourceError(FormatError):
+    """A source of a virtual dataset cannot be read. Other libraries would return fill values."""
+
+
 class UnsupportedError(FormatError):
     """A store that is not damaged, but has a codec or a feature that the native reader lacks."""
 
@@ -129,6 +133,7 @@ NARROWER: tuple[tuple[str, str, type[Exception]], ...] = (
     ("TESS_ECONNECT", "has written this connection file", MissingConnectionFileError),
     ("TESS_ELOST", " were lost while they ran it", WorkerLostError),
     ("TESS_ELOST", ": the function crashed worker ", WorkerLostError),
+    ("TESS_EFORMAT", ": its source ", VirtualSourceError),
     ("TESS_EFORMAT", " not supported", UnsupportedError),
     ("TESS_EFORMAT", "the array is gone", UnsupportedError),
     ("TESS_EFORMAT", "the server redirects to another page", UnsupportedError),

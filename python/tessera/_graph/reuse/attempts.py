@@ -17,7 +17,7 @@ from tessera._graph.expressions import handles_of
 from tessera._graph.reuse.memo import Memo, holding
 from tessera._graph.reuse.result_log import TASKS
 from tessera._graph.scheduling import Scheduling
-from tessera._runtime.errors import FormatError, UndeclaredError
+from tessera._runtime.errors import FormatError, UndeclaredError, VirtualSourceError
 from tessera._util.warnings import warn
 
 
@@ -30,7 +30,7 @@ def may_recover(memo: Memo, error: BaseException) -> bool:
 def _switch_readers(error: FormatError, arrays: Sequence[Any], how: Scheduling) -> None:
     """Leave the sources of a failed plan to their libraries, and note that in the error."""
     handles = handles_of(arrays, how)
-    if any(handle.has_changed_files() for handle in handles):
+    if isinstance(error, VirtualSourceError) or any(one.has_changed_files() for one in handles):
         return
     switched = [handle.switch_reader(error) for handle in handles]
     if any(switched):

@@ -2,8 +2,8 @@
 """Refuses the elements that an unfinished write covers, where another library reads them.
 
 The rules are those of the engine, in engine/storage/zarr/zarr_doubt.h. In particular, the record of a
-running write counts only if it was there when the array was opened, since it may otherwise belong to
-the write that is reading.
+write that the opening process is running counts only if it was there when the array was opened, since
+it may otherwise belong to the write that is reading.
 """
 
 import contextlib
@@ -11,12 +11,14 @@ import contextvars
 import copy
 import json
 import os
+import time
 import unicodedata
 from collections.abc import Iterator, Sequence
 from typing import Any, NamedTuple
 
 import numpy as np
 
+from tessera import _core
 from tessera._runtime import settings
 from tessera._util import scoped, shared_files
 from tessera._util.locations import is_zarr_array
@@ -28,10 +30,14 @@ from tessera.array._base.records import (
     objects_in,
     record_names,
 )
+from tessera.array._base.virtual_sources import require_sources
 
 LISTINGS_MAX = 16  # that are requested at once
+CLEAN_SECONDS = 1.0  # for so long, a folder on a server that had no records is not listed again
+CLEAN_FOLDERS_MAX = 4096
 
 _salvage = contextvars.ContextVar[bool | None]("salvage", default=None)
+_clean_until: dict[str, float] = {}
 
 
 def salvages() -> bool:
@@ -96,6 +102,14 @@ class Opening(NamedTuple):
 
     records: frozenset[str] = frozenset()  # the names of those of the array and of its group
     salvages: bool = False
+    process: int = 0  # the mark of the one that has opened it
+
+    def __dask_tokenize__(self) -> tuple[Any, ...]:
+        return sorted(self.records), self.salvages
+
+    def may_own(self, name: str, record: Record) -> bool:
+        is_ours = record.get("process") in (self.process, _core.process_mark())
+        return is_ours and name not in self.records
 
 
 def opening_of(array: Any) -> Opening | None:
@@ -121,6 +135,22 @@ def _is_on_server(objects: Objects) -> bool:
     return "://" in objects.root and not objects.root.startswith("memory://")
 
 
+def forget_listings() -> None:
+    """Let readers find the records of a write of this process at once."""
+    _clean_until.clear()
+
+
+def _listed(objects: Objects) -> list[str]:
+    """Return the names of the records in a folder, and remember if a server has none."""
+    until = time.monotonic() + CLEAN_SECONDS
+    names = record_names(objects)
+    if not names and _is_on_server(objects):
+        if len(_clean_until) >= CLEAN_FOLDERS_MAX:
+            _clean_until.clear()
+        _clean_until[objects.root] = until
+    return names
+
+
 def _openings(arrays: Sequence[Any]) -> list[Opening | None]:
     """Return None for an array whose store cannot have records."""
     if salvages():
@@ -131,12 +161,15 @@ def _openings(arrays: Sequence[Any]) -> list[Opening | None]:
         from concurrent.futures import ThreadPoolExecutor
 
         with ThreadPoolExecutor(LISTINGS_MAX) as pool:
-            listed = list(pool.map(record_names, folders.values()))
+            listed = list(pool.map(_listed, folders.values()))
     else:
-        listed = list(map(record_names, folders.values()))
+        listed = list(map(_listed, folders.values()))
     names = dict(zip(folders, listed, strict=True))
+    blank = Opening(process=_core.process_mark())
     return [
-        Opening(frozenset(name for one in some for name in names[one.root])) if some else None
+        blank._replace(records=frozenset(x for one in some for x in names[one.root]))
+        if some
+        else None
         for some in holders
     ]
 
@@ -152,11 +185,13 @@ def opened(source: Any) -> Any:
     library = type(source).__module__.partition(".")[0]
     if library == "h5py" and hasattr(source, "shape") and source.id.valid and source.name:
         require_finished_file(source.file.filename, source.name)
+        if source.is_virtual and salvages():
+            source = type(source)(source.id)
+            vars(source)["_tessera_opening"] = Opening(salvages=True)
     if library != "zarr" or not is_zarr_array(source) or not hasattr(source, "__dict__"):
         return source
     (opening,) = _openings([source])
-    is_remote = any(_is_on_server(objects) for objects, _ in _holders(source))
-    if opening is None or (opening == Opening() and not is_remote):
+    if opening is None:
         return source
     source = copy.copy(source)
     vars(source)["_tessera_opening"] = opening
@@ -227,9 +262,8 @@ def require_finished(array: Any, key: Sequence[Any], has_points: bool = False) -
     """Raise if `key`, with a slice or integers for each axis, selects an element that is in doubt."""
     opening = opening_of(array) or Opening()
     for objects, variable in () if opening.salvages else _holders(array):
-        is_examined = opening.records or os.path.isabs(objects.root)
-        names = objects.names(UNFINISHED) if is_examined else []
-        for name in (name for name in names if name.endswith(".json")):
+        is_clean = not opening.records and time.monotonic() < _clean_until.get(objects.root, 0)
+        for name in () if is_clean else _listed(objects):
             if (content := objects.get(where := f"{UNFINISHED}/{name}")) is None:
                 continue
             selection = _selection(key, array.shape, has_points)
@@ -237,7 +271,7 @@ def require_finished(array: Any, key: Sequence[Any], has_points: bool = False) -
             with contextlib.suppress(ValueError, LookupError, TypeError, AttributeError):
                 record = json.loads(content)
                 if record["version"] == VERSION and (
-                    ("owner" in record and name not in opening.records)
+                    opening.may_own(name, record)
                     or _is_staged(objects, where, record)
                     or not _covers(record, variable, array, selection)
                 ):
@@ -255,5 +289,8 @@ def _is_staged(objects: Objects, key: str, record: Record) -> bool:
 
 def require_finished_slice(source: Any, key: Sequence[Any]) -> None:
     """The same for any source of `from_array`. xarray's lazy arrays do it themselves."""
-    if type(source).__module__.startswith("zarr.") and is_zarr_array(source):
+    library = type(source).__module__.partition(".")[0]
+    if library == "zarr" and is_zarr_array(source):
         require_finished(source, key)
+    elif library == "h5py" and getattr(source, "is_virtual", False) and not opening_of(source):
+        require_sources(source, key)

@@ -10,6 +10,7 @@ import errno
 import fcntl
 import json
 import os
+import re
 from collections.abc import Callable, Iterable
 from importlib import import_module
 from typing import Any, NamedTuple
@@ -25,6 +26,11 @@ DOCUMENTS = (".zmetadata", "zarr.json", ".zgroup", ".zarray", ".zattrs")
 PUT_ATTEMPTS = 16
 # The places that are known to list and delete what they store. An archive, for example, may not.
 SCHEMES = ("s3://", "gs://", "abfs://", "memory://")
+# gcsfs, adlfs and obstore have no class for a denied request, but name the server's answer.
+DENIAL = re.compile(
+    r"\b40[13] |[ :]40[13]$|Forbidden|AccessDenied|Unauthenticated|PermissionDenied"
+    r"|Authorization\w+|NoAuthenticationInformation|ResourceNotFound"
+)
 
 Record = dict[str, Any]
 
@@ -206,11 +212,16 @@ class InStore(Objects):
 
 
 def record_names(objects: Objects, folder: str = UNFINISHED) -> list[str]:
-    """Return the names of the records in a folder, or none if it cannot be listed."""
+    """Return the names of the records in a folder, or none if the user may not list it."""
     try:
         return [name for name in objects.names(folder) if name.endswith(".json")]
-    except Exception:  # each kind of store refuses a listing in its own way
+    except PermissionError, FileNotFoundError, NotImplementedError:
         return []
+    except Exception as error:
+        if DENIAL.search(f"{type(error).__name__} {error}"):
+            return []
+        error.add_note(f"Tessera was looking for unfinished writes in {objects.root}.")
+        raise
 
 
 def objects_in(store: Any, path: str) -> Objects | None:

@@ -11,11 +11,13 @@ import os
 from collections.abc import Callable, Collection, Iterator, Mapping, Sequence
 from typing import Any
 
+from tessera import _core
 from tessera._graph.writes import Transaction
 from tessera._serialize.identity import digest
 from tessera._util.file_version import version_of
 from tessera._util.warnings import warn
 from tessera.array._base.doubts import canonical_name as canonical_name
+from tessera.array._base.doubts import forget_listings
 from tessera.array._base.records import (
     UNFINISHED,
     VERSION,
@@ -113,7 +115,7 @@ class Unfinished(Transaction):
         self._boxes = self._boxes if boxes is None else boxes
         is_first = not self._is_open
         with contextlib.suppress(PermissionError):  # the user may write only the arrays of a group
-            self._put(owner=owner())
+            self._put(owner=owner(), process=_core.process_mark())
             self._is_open = True
             running_ids.add(self._id)
         # Of two writes that begin together, at least one now finds the record of the other.
@@ -171,6 +173,7 @@ class Unfinished(Transaction):
         """End a write that has failed. Without its owner, a later write may remove the record."""
         was_open, self._is_open = self._is_open, False
         running_ids.discard(self._id)
+        forget_listings()
         with contextlib.suppress(Exception):  # the disk may be full, or the server gone
             if was_open and self._objects.get(self.key) is not None:
                 self._put()

@@ -16,6 +16,7 @@ from tessera._runtime.read_logs import ReadLog
 from tessera._runtime.sessions import current
 from tessera._serialize.identity import combined_key
 from tessera.array._base import encoded
+from tessera.array._base.doubts import forget_listings
 from tessera.array._base.records import Objects
 from tessera.array._ops.creation.basic import zeros_like
 from tessera.array._ops.io.files import is_url
@@ -194,5 +195,6 @@ class ZarrWrite(Write):
     def close(self) -> None:
         vars(self._run).pop("storing", None)
         vars(self._run).pop("staged", None)
+        forget_listings()
         if vars(self._run).pop("has_turn", False):
             _turns.give(self.place)

@@ -79,6 +79,17 @@ def test_a_failed_region_is_refused_until_it_is_written(reader):
     assert_array_equal(later, A)
 
 
+@pytest.mark.parametrize("reader", READERS.values(), ids=READERS)
+def test_an_array_that_is_open_refuses_what_another_process_has_left(reader):
+    store()
+    x = reader()
+    put_record("s/v", mode="region", start=[2, 0], shape=[2, 6], process=12345)
+
+    with refusal():
+        np.asarray(x[3:])
+    assert_array_equal(x[4:], A[4:])
+
+
 @pytest.mark.parametrize("zarr_format", [2, 3])
 @pytest.mark.parametrize("reader", READERS.values(), ids=READERS)
 def test_the_record_of_a_dataset_covers_only_its_box(reader, zarr_format):
@@ -141,6 +152,83 @@ def test_a_consolidated_bucket_is_examined(url, options):  # noqa: F811
             np.asarray(x)
         assert_array_equal(x[4:], A[4:])
     assert_array_equal(da.from_zarr(url, "v", options, salvage=True), A)
+
+
+@pytest.mark.minio
+def test_an_array_that_is_open_refuses_a_region_that_fails_in_its_bucket(url, options):  # noqa: F811
+    store(url, storage_options=options)
+    earlier = [
+        da.open_store(url, storage_options=options)["v"].array(),
+        xr.open_zarr(url, storage_options=options, chunks=None).v,
+        xr.open_zarr(url, storage_options=options, chunks={}).v,
+    ]
+    for x in earlier:
+        assert_array_equal(x[2:], A[2:])
+
+    interrupt(url, options)
+
+    for x in earlier:
+        with refusal():
+            np.asarray(x[2:])
+        assert_array_equal(x[4:], A[4:])
+
+
+@pytest.mark.parametrize("error", [ConnectionError("reset"), PermissionError("denied")])
+def test_only_a_denied_listing_means_that_there_are_no_records(error):
+    class Unlisted(zarr.storage.WrapperStore):
+        def list_dir(self, prefix):
+            raise error
+
+    array = zarr.create_array(Unlisted(zarr.storage.MemoryStore()), data=A)
+
+    if isinstance(error, PermissionError):
+        assert_array_equal(da.from_array(array), A)
+    else:
+        with pytest.raises(ConnectionError, match="looking for unfinished writes"):
+            da.from_array(array).compute()
+
+
+def test_a_stack_whose_commit_was_cut_short_is_completed(monkeypatch):
+    da.to_npy_stack("stack", da.from_array(A, (2, 6)))
+    publish = tessera._core.publish_file
+
+    def fail_at_third(new, path, is_durable):
+        if path.endswith(b"stack/2.npy"):
+            raise KeyboardInterrupt
+        publish(new, path, is_durable)
+
+    with monkeypatch.context() as patch, pytest.raises(KeyboardInterrupt):
+        patch.setattr(tessera._core, "publish_file", fail_at_third)
+        da.to_npy_stack("stack", -da.from_npy_stack("stack"))
+
+    assert_array_equal(da.from_npy_stack("stack"), -A)
+    assert not list(pathlib.Path("stack").glob(".*"))
+
+
+@pytest.mark.parametrize("damage", ["file", "dataset"])
+def test_a_virtual_dataset_of_h5py_refuses_the_part_whose_source_is_missing(damage):
+    layout = h5py.VirtualLayout(A.shape, A.dtype)
+    for start in 0, 4:
+        with h5py.File(f"{start}%.h5", "w") as file:
+            file["part"] = A[start : start + 4]
+        layout[start : start + 4] = h5py.VirtualSource(f"{start}%%.h5", "part", (4, 6))
+    with h5py.File("all.h5", "w") as file:
+        file.create_virtual_dataset("v", layout, fillvalue=-1)
+    h5py.File("4%.h5", "w").close() if damage == "dataset" else pathlib.Path("4%.h5").unlink()
+
+    with h5py.File("all.h5") as file:
+        x = da.from_array(file["v"], 2)
+        assert_array_equal(x[:4], A[:4])
+        with pytest.raises(OSError, match=r"sources of the virtual dataset: .*4%\.h5"):
+            x.sum().compute()
+        with tessera.config.set({"array.salvage": True}):
+            salvaged = da.from_array(file["v"], 2)
+        assert_array_equal(salvaged[3:5], [A[3], [-1] * 6])
+    for how in {"engine": "netcdf4"}, {"engine": "h5netcdf", "phony_dims": "sort"}:
+        with xr.open_dataset("all.h5", chunks={}, **how) as dataset:
+            assert_array_equal(dataset.v[:4], A[:4])
+            with pytest.raises((OSError, ValueError), match=r"its source .*4%\.h5"):
+                dataset.v.load()
 
 
 @pytest.mark.parametrize("engine", ["netcdf4", "h5netcdf", "tessera"])
