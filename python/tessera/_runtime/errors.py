@@ -258,6 +258,20 @@ def _of_library(status: str, message: str) -> Exception:
     return error
 
 
+def _is_printable(error: BaseException) -> bool:
+    try:
+        str(error), repr(error)
+    except Exception:  # it lacks the attributes that its constructor would have set
+        return False
+    return True
+
+
+def _with_plain_text(kind: type[BaseException], message: str) -> BaseException:
+    names = {"__module__": kind.__module__, "__qualname__": kind.__qualname__}
+    methods = {"__str__": BaseException.__str__, "__repr__": BaseException.__repr__}
+    return kind.__new__(type(kind.__name__, (kind,), names | methods), message)
+
+
 def _of_message(status: str, message: str) -> BaseException:
     if '"python.local"' in message and "there is no function" in message:
         error: BaseException = ValueError(NOT_ON_WORKERS)
@@ -282,7 +296,7 @@ def _of_message(status: str, message: str) -> BaseException:
         error = kind(message)
     except Exception:  # its constructor takes other arguments
         error = kind.__new__(kind, message)
-    return error
+    return error if _is_printable(error) else _with_plain_text(kind, message)
 
 
 def exception_of(status: str, message: str) -> BaseException:

@@ -40,3 +40,19 @@ def test_a_report_names_the_function_and_the_innermost_frame(prefix_length, name
     assert (type(error), error.errno, error.filename) == (FileNotFoundError, errno.ENOENT, name)
     assert 'project/analysis.py", line 2, in read' in error.__notes__[-1]
     assert 'library/files.py", line 4, in descend' in error.__notes__[-1]
+
+
+class AnswerError(Exception):
+    def __init__(self, status, url):
+        self.status, self.url = status, url
+
+    def __str__(self):
+        return f"{self.status} for {self.url}"
+
+
+def test_an_exception_that_arrives_without_its_attributes_can_be_printed():
+    message = f"read, chunk 0 (0,): raised {__name__}.AnswerError: 403 for a.zarr"
+
+    error = errors.exception_of("TESS_EINVAL", message)
+
+    assert isinstance(error, AnswerError) and str(error) == message and message in repr(error)
