@@ -139,14 +139,17 @@ pass_on(int directory, const struct model *folders, const struct model *files)
 }
 
 // Usually the old document has the permissions that new files get anyway, and no chunk is visited.
+// The new document does not tell, since a deferred write has passed them on to it already.
 static bool
 needs_passing_on(int fresh, const char *document, const struct model *files)
 {
-    const int own = openat(fresh, strrchr(document, '/') + 1, OPENING);
-    const bool needs = own < 0 || !is_alike(own, &files->info) || has_access_list(document);
-    if (own >= 0) {
-        close(own);
+    static const char name[] = ".mode.partial";
+    const int probe = openat(fresh, name, O_WRONLY | O_CREAT | O_EXCL | O_CLOEXEC, 0666);
+    const bool needs = probe < 0 || !is_alike(probe, &files->info) || has_access_list(document);
+    if (probe >= 0) {
+        close(probe);
     }
+    (void)unlinkat(fresh, name, 0);
     return needs;
 }
 

@@ -141,6 +141,7 @@ class ZarrDatasetWrite(DatasetWrite):
         self._children = list(data.children) if hasattr(type(data), "children") else []
 
     def _run(self, writer: Callable[..., Any], given: dict[str, Any]) -> Any:
+        import_module(f"{__package__}.zarr_files")  # only now, since it imports zarr-python
         name, data = next(iter(given.items()))
         if given.get("mode") == "w":
             stores = [x for x in (given.get("store"), given.get("chunk_store")) if x is not None]

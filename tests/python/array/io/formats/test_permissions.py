@@ -75,6 +75,30 @@ def test_a_private_target_stays_private_during_and_after_a_write(write, tmp_path
     assert log.read_text() == "" and modes() == {0o600}
 
 
+def dataset(x):
+    return xr.Dataset({"v": ("t", x)})
+
+
+CHANGES = {
+    "deferred": lambda: (
+        dataset(da.zeros(4, chunks=2) + 2).to_zarr("s", mode="w", compute=False).compute()
+    ),
+    "loaded region": lambda: dataset(np.full(2, 2.0)).to_zarr("s", region={"t": slice(2)}),
+    "attribute": lambda: xr.Dataset(attrs={"title": "new"}).to_zarr("s", mode="a"),
+}
+
+
+@pytest.mark.parametrize("change", CHANGES.values(), ids=CHANGES)
+def test_the_files_of_a_dataset_keep_their_modes(change):
+    dataset(da.ones(4, chunks=2)).to_zarr("s")
+    for path in files():
+        path.chmod(0o640)
+
+    change()
+
+    assert modes() == {0o640}
+
+
 def test_a_region_keeps_the_modes_of_its_chunks():
     da.ones(4, chunks=2).to_zarr("a.zarr")
     for path in files():
@@ -97,6 +121,9 @@ import pytest, tessera.array as da, test_permissions as t
 for write in *t.WRITERS.values(), lambda x: x.to_zarr("a.zarr", region=slice(4)):
     with pytest.raises(OSError, match="Permission denied|write-protected"):
         write(da.full(4, 2.0, chunks=2))
+for how in {"append_dim": "t"}, {"region": {"t": slice(2)}}:
+    with pytest.raises(PermissionError, match="write-protected"):
+        t.dataset([2.0, 2.0]).to_zarr("dataset.zarr", **how)
 """
 
 
