@@ -13,6 +13,7 @@ from tessera._compat.patches import Function, wraps
 from tessera._compat.xarray.internals.layers import backend_of
 from tessera._compat.xarray.internals.managers import opened_by
 from tessera._compat.xarray.refused import refused
+from tessera._util.file_version import version_of
 from tessera._util.locations import is_zarr_array
 from tessera.array._base import doubts
 from tessera.array._base.records import objects_in
@@ -57,6 +58,21 @@ def _get(usual: Function, /, wrapper: Any, key: Any) -> Any:
 )
 def _get_later(usual: Function, /, wrapper: Any, key: Any) -> Any:
     _require_finished(wrapper.get_array(), key)
+    return usual(wrapper, key)
+
+
+@wraps(
+    "xarray.backends.netCDF4_:NetCDF4ArrayWrapper.__getitem__",
+    "xarray.backends.h5netcdf_:H5NetCDFArrayWrapper.__getitem__",
+    "xarray.backends.scipy_:ScipyArrayWrapper.__getitem__",
+)
+def _get_from_file(usual: Function, /, wrapper: Any, key: Any) -> Any:
+    """What was in doubt in the file as it was opened is refused already, or is being salvaged."""
+    store = wrapper.datastore
+    opened = opened_by(store._manager) if getattr(store._manager, "_mode", None) == "r" else None
+    if opened is not None and version_of(opened.path) != opened.state:
+        group = getattr(store, "_group", None) or ""
+        doubts.require_still_finished(opened.path, f"{group}/{wrapper.variable_name}")
     return usual(wrapper, key)
 
 

@@ -13,7 +13,7 @@ import json
 import os
 import time
 import unicodedata
-from collections.abc import Iterator, Sequence
+from collections.abc import Collection, Iterator, Sequence
 from typing import Any, NamedTuple
 
 import numpy as np
@@ -38,6 +38,9 @@ CLEAN_FOLDERS_MAX = 4096
 
 _salvage = contextvars.ContextVar[bool | None]("salvage", default=None)
 _clean_until: dict[str, float] = {}
+# By the paths of files: what this process has added to their records, for writes that have not
+# failed in place. Such a write may read the file through a handle that was opened before it.
+own_doubts: dict[str, set[str]] = {}
 
 
 def salvages() -> bool:
@@ -73,17 +76,28 @@ def has_file_record(path: str) -> bool:
     return shared_files.exists(_record_beside(path))
 
 
-def doubt_of_file(path: str, variable: str = "") -> str | None:
-    """Return why a variable of a file must not be read, or None if it may."""
-    if not has_file_record(path) or salvages():
-        return None
+def _doubt_beside(path: str, variable: str, ignored: Collection[str]) -> str | None:
     folder, name = os.path.split(where := _record_beside(path))
     with contextlib.suppress(OSError, ValueError, LookupError, TypeError):
         if (record := Objects(folder).record(name)) is None:
             return None
-        if record["variables"] and not {"", canonical_name(variable)} & {*record["variables"]}:
+        covering = {"", canonical_name(variable)} & {*record["variables"]}
+        if record["variables"] and covering <= {*ignored}:
             return None
     return message_of(path, where)
+
+
+def doubt_of_file(path: str, variable: str = "") -> str | None:
+    """Return why a variable of a file must not be opened, or None if it may."""
+    return _doubt_beside(path, variable, ()) if has_file_record(path) and not salvages() else None
+
+
+def require_still_finished(path: str, variable: str) -> None:
+    """Raise if a variable that was opened earlier has come into doubt."""
+    if has_file_record(path):
+        own = own_doubts.get(os.path.realpath(path), ())
+        if (doubt := _doubt_beside(path, variable, own)) is not None:
+            raise ValueError(doubt)
 
 
 def require_finished_file(path: str, variable: str = "") -> None:
@@ -185,7 +199,7 @@ def opened(source: Any) -> Any:
     library = type(source).__module__.partition(".")[0]
     if library == "h5py" and hasattr(source, "shape") and source.id.valid and source.name:
         require_finished_file(source.file.filename, source.name)
-        if source.is_virtual and salvages():
+        if salvages():
             source = type(source)(source.id)
             vars(source)["_tessera_opening"] = Opening(salvages=True)
     if library != "zarr" or not is_zarr_array(source) or not hasattr(source, "__dict__"):
@@ -292,5 +306,8 @@ def require_finished_slice(source: Any, key: Sequence[Any]) -> None:
     library = type(source).__module__.partition(".")[0]
     if library == "zarr" and is_zarr_array(source):
         require_finished(source, key)
-    elif library == "h5py" and getattr(source, "is_virtual", False) and not opening_of(source):
-        require_sources(source, key)
+    elif library == "h5py" and hasattr(type(source), "is_virtual") and not opening_of(source):
+        if source.id.valid and source.name:
+            require_still_finished(source.file.filename, source.name)
+        if source.id.valid and source.is_virtual:
+            require_sources(source, key)

@@ -17,7 +17,7 @@ from tessera._serialize.identity import digest
 from tessera._util.file_version import version_of
 from tessera._util.warnings import warn
 from tessera.array._base.doubts import canonical_name as canonical_name
-from tessera.array._base.doubts import forget_listings
+from tessera.array._base.doubts import forget_listings, own_doubts
 from tessera.array._base.records import (
     UNFINISHED,
     VERSION,
@@ -202,8 +202,13 @@ class UnfinishedFile:
         except LookupError, TypeError, ValueError:
             return {WHOLE}
 
+    def _disown(self, variables: set[str]) -> None:
+        if own := own_doubts.pop(self._path, set()) - variables:
+            own_doubts[self._path] = own
+
     def _replace(self, variables: set[str]) -> None:
         record = {"version": VERSION, "mode": "file", "variables": sorted(variables)}
+        self._disown(own_doubts.get(self._path, set()) - variables)
         if not variables:
             if self.variables():
                 self._objects.remove(self._key)
@@ -232,7 +237,9 @@ class UnfinishedFile:
         old = self.variables()
         if new := set(map(canonical_name, variables)) - old:
             self._replace(old | new)
-        return self.variables() - old
+        if added := self.variables() - old:
+            own_doubts[self._path] = own_doubts.get(self._path, set()) | added
+        return added
 
     def remove(self, variables: Collection[str], *, but: Collection[str] = ()) -> None:
         """Note that some variables are complete. WHOLE stands for all."""
@@ -251,6 +258,7 @@ class UnfinishedFile:
         try:
             yield
         except BaseException:
+            self._disown(added | set(map(canonical_name, variables)))
             if before is None and os.path.isfile(self._path):
                 with contextlib.suppress(OSError):
                     os.unlink(self._path)
@@ -267,5 +275,6 @@ class UnfinishedFile:
             yield
             is_done = True
         finally:
+            self._disown(added)
             if is_done or is_intact():
                 self._replace(self.variables() - added)

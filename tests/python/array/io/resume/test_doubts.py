@@ -7,6 +7,7 @@ import pickle
 import subprocess
 
 import h5py
+import netCDF4
 import numpy as np
 import pytest
 import tessera
@@ -249,6 +250,20 @@ def test_the_record_of_a_file_covers_its_variables(engine, chunks):
     with h5py.File("a.nc") as file, refusal():
         da.from_array(file["v"])
     assert_array_equal(da.from_hdf5("a.nc", "v", salvage=True), A)
+
+
+@pytest.mark.parametrize("engine", ["netcdf4", "h5netcdf"])
+@pytest.mark.parametrize("chunks", [None, 2])
+def test_a_dataset_that_is_open_refuses_an_append_that_has_failed_in_place(engine, chunks):
+    DATASET.to_netcdf("a.nc")
+    with xr.open_dataset("a.nc", engine=engine, chunks=chunks) as earlier:
+        new = xr.Dataset({"v": (("y", "x"), failing(A.shape)), "added": ("y", A[:, 0])})
+    with netCDF4.Dataset("a.nc", "a"), pytest.raises(IndexError):
+        new.to_netcdf("a.nc", mode="a")
+
+    with refusal():
+        earlier.v.load()
+    assert_array_equal(earlier.u, -A)
 
 
 def test_an_unfinished_npy_file_can_only_be_salvaged():
