@@ -8,6 +8,7 @@ import hmac
 import re
 import ssl
 import threading
+import time
 import urllib.parse
 import uuid
 from http.server import BaseHTTPRequestHandler, ThreadingHTTPServer
@@ -25,10 +26,12 @@ def failure(code, more=""):
     return f"<Error><Code>{code}</Code>{more}</Error>".encode()
 
 
-def size_of(path):
+def facts_of(path):
+    size, seconds = 0, 0
     with contextlib.suppress(FileNotFoundError):
-        return path.stat().st_size
-    return 0
+        size, seconds = path.stat().st_size, path.stat().st_mtime
+    date = time.strftime("%Y-%m-%dT%H:%M:%S.000Z", time.gmtime(seconds))
+    return f"<Size>{size}</Size><LastModified>{date}</LastModified>"
 
 
 class Handler(BaseHTTPRequestHandler):
@@ -126,7 +129,7 @@ class Handler(BaseHTTPRequestHandler):
         rows = [
             f"<CommonPrefixes><Prefix>{name}</Prefix></CommonPrefixes>"
             if name.endswith("/")
-            else f"<Contents><Key>{name}</Key><Size>{size_of(bucket / key)}</Size></Contents>"
+            else f"<Contents><Key>{name}</Key>{facts_of(bucket / key)}</Contents>"
             for key in page
             for name in [urllib.parse.quote_plus(key, "/") if is_encoded else escape(key)]
         ]

@@ -137,6 +137,14 @@ PREPROCESSORS = {
 }
 
 
+def _survives_packing(variable: xr.Variable) -> bool:
+    loaded = variable.compute()
+    stored = xr.conventions.encode_cf_variable(loaded)
+    again = xr.conventions.decode_cf_variable("t", stored).values
+    step = abs(variable.encoding.get("scale_factor", 1))
+    return np.allclose(again, loaded.values, rtol=0, atol=step, equal_nan=True)
+
+
 def archive(case: Case) -> None:
     names = write_archive(case, case.pick(7, 7, 8))
     options = case.some(
@@ -173,7 +181,12 @@ def archive(case: Case) -> None:
         key = case.pick(slice(1, None, 3), slice(None, None, -2), [0, -1, 0], -1)
         case.seen["part"] = dataset.t.isel(time=key, y=slice(1, 3)).values
         if case.chance(0.3):
-            dataset.to_netcdf("out.cdf")
+            try:
+                dataset.to_netcdf("out.cdf")
+            except Exception as error:  # Tessera refuses what Dask would store as other values
+                if "do not fit" not in str(error) or _survives_packing(dataset.t.variable):
+                    raise
+                return
             case.see("saved", xr.load_dataset("out.cdf", decode_cf=False))
 
 
