@@ -8,7 +8,6 @@ new variables in the stage, and commits again. They are removed when the result 
 another write builds on the definition; a compute then fills the variables in place.
 """
 
-import asyncio
 import atexit
 import contextlib
 import inspect
@@ -51,11 +50,9 @@ def _occupied_site(given: Mapping[str, Any]) -> Site | None:
 def _drop_old_contents(replacement: Replacement, process: int) -> None:
     if os.getpid() != process:
         return
-    try:
-        asyncio.get_running_loop()
-    except RuntimeError:
+    if threading.current_thread() is threading.main_thread():
         replacement.clean_up()
-    else:  # the garbage collector has interrupted the loop that may have to make the requests
+    else:  # the garbage collector may have interrupted a thread that has to make the requests
         threading.Thread(target=replacement.clean_up, daemon=False).start()
 
 
