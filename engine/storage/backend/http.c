@@ -11,6 +11,8 @@
 #include "engine/storage/backend/transfer.h"
 #include "engine/storage/backend/upload.h"
 
+enum { METHOD_NOT_ALLOWED = 405, NOT_IMPLEMENTED = 501 };
+
 // A thousand keys of the greatest length, with every character escaped, are less than this.
 #define PAGE_BYTES_MAX ((size_t)16 << 20)
 // Pages in a row that may be empty before a listing is taken to be endless.
@@ -62,10 +64,13 @@ get_page(const struct lister *lister, const char *token, struct tsi_listing *pag
     tess_status status = request.query != NULL
                              ? tsi_transfer_run(lister->objects, &request, 1, error)
                              : tsi_error_set(error, TESS_ENOMEM, "no memory for a listing");
-    if (status == TESS_OK) {
-        status = get.is_missing ? tsi_error_set(error, TESS_EIO, "listing: the server answered 404")
-                                : tsi_listing_parse(page, (struct tsi_span){get.into, get.bytes},
-                                                    lister->prefix, error);
+    const int code = request.answer.code;
+    if ((status == TESS_OK && get.is_missing) || code == METHOD_NOT_ALLOWED ||
+        code == NOT_IMPLEMENTED) { // such as a proxy that serves only the objects
+        status = tsi_error_set(error, TESS_EACCESS, "listing: the server answered %d", code);
+    } else if (status == TESS_OK) {
+        status =
+            tsi_listing_parse(page, (struct tsi_span){get.into, get.bytes}, lister->prefix, error);
     }
     tsi_free(get.into);
     return status;

@@ -42,17 +42,18 @@ tsi_zarr_doubt_is_possible(const struct tsi_objects *array, const struct tsi_lay
            !array->location->forbidden_is_missing && !layout->salvages;
 }
 
-// A user may be allowed to read an array, but not to list it. Any other failure may hide a record.
+// A user may be allowed to read an array but not to list it, and a server may answer with something
+// other than a listing. Any other failure may pass, and must not hide a record.
 static tess_status
 list_records(const struct tsi_objects *holder, struct tsi_names *names, struct tsi_error *error)
 {
     const tess_status status =
         tsi_zarr_record_names(holder, TSI_ZARR_RECORD_UNFINISHED, names, error);
-    if (status != TESS_OK && status != TESS_EACCESS) {
-        tsi_error_prefix(error,
-                         "cannot look for unfinished writes (the option `salvage` skips this)");
+    if (status == TESS_OK || status == TESS_EACCESS || status == TESS_EFORMAT) {
+        return TESS_OK;
     }
-    return status == TESS_EACCESS ? TESS_OK : status;
+    tsi_error_prefix(error, "cannot look for unfinished writes (the option `salvage` skips this)");
+    return status;
 }
 
 static bool

@@ -28,7 +28,7 @@ PUT_ATTEMPTS = 16
 SCHEMES = ("s3://", "gs://", "abfs://", "memory://")
 # gcsfs, adlfs and obstore have no class for a denied request, but name the server's answer.
 DENIAL = re.compile(
-    r"\b40[13] |[ :]40[13]$|Forbidden|AccessDenied|Unauthenticated|PermissionDenied"
+    r"\b(40[135]|501)( |$)|NotImplemented|MethodNotAllowed|Forbidden|AccessDenied|Unauthenticated|PermissionDenied"
     r"|Authorization\w+|NoAuthenticationInformation|ResourceNotFound"
 )
 

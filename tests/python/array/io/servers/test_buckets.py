@@ -317,6 +317,18 @@ def test_a_listing_that_fails_is_no_empty_one(server, answer):
     assert os.listdir(server.root / "b/a/c") == ["0"]
 
 
+@pytest.mark.parametrize("code", [404, 405, 501, 500])
+def test_only_a_server_without_listings_is_read_without_looking_for_records(server, code):
+    zarr.create_array(server.root / "b", name="a", data=np.arange(1, 5), chunks=(1,))
+    server.hook = lambda request: "list-type" in request.query and (code, b"")
+
+    if code == 500:
+        with pytest.raises(OSError, match="cannot look for unfinished writes"):
+            da.open_store("s3://b")["a"].array()
+    else:
+        same(da.open_store("s3://b")["a"].array(), np.arange(1, 5))
+
+
 def test_an_overwrite_removes_all_old_chunks_and_nothing_else(server):
     old = zarr.create_array(server.root / "b/a", data=np.arange(1, 9), chunks=(1,))
     for key in ("b/a/c/70", "b/a/notes", "b/a2/c/5"):
