@@ -317,12 +317,12 @@ def test_a_listing_that_fails_is_no_empty_one(server, answer):
     assert os.listdir(server.root / "b/a/c") == ["0"]
 
 
-@pytest.mark.parametrize("code", [404, 405, 501, 500])
+@pytest.mark.parametrize("code", [404, 405, 501, 400])
 def test_only_a_server_without_listings_is_read_without_looking_for_records(server, code):
     zarr.create_array(server.root / "b", name="a", data=np.arange(1, 5), chunks=(1,))
     server.hook = lambda request: "list-type" in request.query and (code, b"")
 
-    if code == 500:
+    if code == 400:
         with pytest.raises(OSError, match="cannot look for unfinished writes"):
             da.open_store("s3://b")["a"].array()
     else:
