@@ -52,9 +52,9 @@ except Exception as error:
 def client_of(daemons, code):
     """Start a client, and return it once it has printed a line."""
     words = [sys.executable, "-c", code.format(limit=LIMIT, patience=PATIENCE), daemons.file]
-    process = subprocess.Popen(
-        words, env=daemons.environment, stdin=subprocess.PIPE, stdout=subprocess.PIPE, text=True
-    )
+    # A process group that becomes orphaned while a member is stopped gets SIGHUP.
+    pipes = {"stdin": subprocess.PIPE, "stdout": subprocess.PIPE, "text": True}
+    process = subprocess.Popen(words, env=daemons.environment, start_new_session=True, **pipes)
     daemons.started.append(process)
     assert process.stdout.readline()
     return process
