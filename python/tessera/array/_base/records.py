@@ -28,8 +28,8 @@ PUT_ATTEMPTS = 16
 SCHEMES = ("s3://", "gs://", "abfs://", "memory://")
 # gcsfs, adlfs and obstore have no class for a denied request, but name the server's answer.
 DENIAL = re.compile(
-    r"\b(40[135]|501)( |$)|NotImplemented|MethodNotAllowed|Forbidden|AccessDenied|Unauthenticated|PermissionDenied"
-    r"|Authorization\w+|NoAuthenticationInformation|ResourceNotFound"
+    r"\b(40[135]|501)( |$)|NotImplemented|MethodNotAllowed|Forbidden|AccessDenied|Unauthenticated"
+    r"|PermissionDenied|Authorization\w+|NoAuthenticationInformation|ResourceNotFound"
 )
 
 Record = dict[str, Any]

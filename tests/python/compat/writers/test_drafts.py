@@ -5,6 +5,7 @@ import errno
 import itertools
 import os
 import pathlib
+import shutil
 import subprocess
 import sys
 import tempfile
@@ -224,14 +225,48 @@ def test_an_update_of_netcdf3_costs_little_more_than_in_place(engine, update):
 
 
 @pytest.mark.parametrize("update", ["variable", "records", "attribute"])
-def test_netcdf3_variables_move_in_a_copy_of_the_file(monkeypatch, update):
+def test_an_interrupted_move_of_netcdf3_variables_is_undone(monkeypatch, update):
     netcdf3_file(PATH, "netcdf4")
-    before, write, seen = PATH.read_bytes(), os.pwrite, set()
-    monkeypatch.setattr(os, "pwrite", lambda *args: seen.add(PATH.read_bytes()) or write(*args))
+    before, identity, write = PATH.read_bytes(), PATH.stat().st_ino, os.pwrite
+    left = [0]
 
-    lazy(UPDATES[update]).to_netcdf(PATH, "a")
+    def failing(file, data, offset):
+        left[0] -= os.fstat(file).st_ino == identity
+        if left[0] == 0:
+            left[0] -= write(file, data[: len(data) // 2], offset) + 1
+            raise KeyboardInterrupt
+        return write(file, data, offset)
 
-    assert seen == {before} != {PATH.read_bytes()}
+    monkeypatch.setattr(os, "pwrite", failing)
+    for left[0] in range(1, 99, 3):
+        try:
+            lazy(UPDATES[update]).to_netcdf(PATH, "a")
+            break
+        except KeyboardInterrupt:
+            assert PATH.read_bytes() == before
+    assert PATH.stat().st_ino == identity and PATH.read_bytes() != before
+
+
+@pytest.mark.parametrize("update", ["variable", "records"])
+def test_the_next_write_undoes_a_move_of_netcdf3_variables_at_any_step(monkeypatch, update):
+    netcdf3_file(PATH, "netcdf4")
+    before, write, numbers = PATH.read_bytes(), os.pwrite, itertools.count()
+
+    def keep_as_if_killed(file, data, offset):
+        if os.path.samestat(os.fstat(file), PATH.stat()) and (number := next(numbers)) % 5 == 0:
+            write(file, data[: len(data) // 2], offset)
+            shutil.copytree(".", f"killed{number}", ignore=shutil.ignore_patterns("killed*"))
+        return write(file, data, offset)
+
+    with monkeypatch.context() as patch:
+        patch.setattr(os, "pwrite", keep_as_if_killed)
+        lazy(UPDATES[update]).to_netcdf(PATH, "a")
+
+    folders = list(pathlib.Path().glob("killed*"))
+    assert len(folders) > 2
+    for folder in folders:
+        working_copy.undo_interrupted_merge(str((folder / PATH).resolve()))
+        assert (folder / PATH).read_bytes() == before and os.listdir(folder) == [PATH.name]
 
 
 KILLED_APPEND = """

@@ -14,7 +14,6 @@ from typing import BinaryIO, NamedTuple
 
 from tessera._util import shared_files
 from tessera.array._ops.io.drafting import draft_names
-from tessera.array._ops.io.drafting.extents import Range
 from tessera.array._ops.io.unfinished import WHOLE, UnfinishedFile
 
 VERSION = 1
@@ -27,23 +26,31 @@ def _path_beside(path: str) -> str:
     return f"{folder}/.{name}{draft_names.UNDO}"
 
 
+class Move(NamedTuple):
+    """A block that is at `offset` in the old file, and at `place` in the draft."""
+
+    offset: int
+    size: int
+    place: int
+
+
 class UndoLog:
     """The log of a running merge. Without a file, it only keeps the blocks in memory."""
 
     def __init__(self, file: BinaryIO | None) -> None:
         self._file = file
-        self.blocks: list[Range] = []
+        self.saved: list[Move] = []
 
     def touch(self) -> None:
         """Announce a change of the file that needs no entry."""
         if self._file is not None:
             os.utime(self._file.fileno())
 
-    def add(self, start: int, end: int) -> None:
+    def add(self, block: Move) -> None:
         """Announce that a block changes, whose old bytes the draft has by now."""
-        self.blocks.append((start, end))
+        self.saved.append(block)
         if self._file is not None:
-            self._file.write(b"[%d, %d]\n" % (start, end))
+            self._file.write(b"[%d, %d, %d]\n" % block)
             self._file.flush()
 
 
@@ -86,7 +93,7 @@ class Interrupted(NamedTuple):
     owner: str  # see draft_names.owner
     draft: str
     size: int
-    blocks: list[Range]
+    saved: list[Move]
     variables: list[str]  # that were in doubt before it
     can_be_undone: bool  # without harm to what another writer has stored since
     log: UndoLog
@@ -115,5 +122,6 @@ def interrupted_merge(path: str) -> Iterator[Interrupted | None]:
             and WHOLE in UnfinishedFile(path).variables()
             and os.stat(path).st_mtime_ns <= status.st_mtime_ns + LAG_NS_MAX
         )
-        fields = header["owner"], draft, header["size"], blocks, header["variables"]
+        saved = [Move(*block) for block in blocks]
+        fields = header["owner"], draft, header["size"], saved, header["variables"]
         yield Interrupted(*fields, can_be_undone, UndoLog(file))

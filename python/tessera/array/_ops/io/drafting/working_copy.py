@@ -12,27 +12,17 @@ import os
 import shutil
 import time
 from collections.abc import Collection, Iterable, Iterator
-from typing import NamedTuple
 
-from tessera import _core
 from tessera._util.file_version import version_of
 from tessera._util.thresholds import threshold
 from tessera.array._ops.io.drafting import draft_names, undo_log
 from tessera.array._ops.io.drafting.extents import Range, extents_of
-from tessera.array._ops.io.drafting.undo_log import UndoLog
+from tessera.array._ops.io.drafting.undo_log import Move, UndoLog
 from tessera.array._ops.io.unfinished import WHOLE, UnfinishedFile, canonical_name
 
 BLOCK_BYTES = 2**18
 MOVE_BYTES_MAX = 2**28
 SPARSE_BYTES_MIN = threshold(2**16)  # a smaller file is copied faster than it is examined
-
-
-class Move(NamedTuple):
-    """A block that is at `offset` in the original, and at `place` in the copy."""
-
-    offset: int
-    size: int
-    place: int
 
 
 class LockedError(PermissionError):
@@ -85,11 +75,19 @@ def _copy_logged(copy: int, original: int, ranges: Iterable[Range], log: UndoLog
         _write(original, os.pread(copy, size, offset), offset)
 
 
-def _restore(original: int, copy: int, size: int, blocks: Iterable[Range], log: UndoLog) -> None:
+def _save(original: int, copy: int, ranges: Iterable[Range], shift: int, log: UndoLog) -> None:
+    for offset, size in _blocks(ranges):
+        _write(copy, os.pread(original, size, offset), offset + shift)
+        log.add(Move(offset, size, offset + shift))
+
+
+def _restore(original: int, copy: int, size: int, saved: Iterable[Move], log: UndoLog) -> None:
     """Undo a merge. If that is interrupted, it can be repeated."""
     log.touch()
     os.ftruncate(original, size)
-    _copy_logged(copy, original, blocks, log)
+    for block in saved:
+        log.touch()
+        _write(original, os.pread(copy, block.size, block.place), block.offset)
 
 
 def _total(ranges: Iterable[Range]) -> int:
@@ -158,7 +156,7 @@ def undo_interrupted_merge(path: str) -> None:
                 raise OSError(f"cannot write {path}: another process is writing it")
             if merge.can_be_undone:
                 copy = stack.enter_context(open(merge.draft, "rb", 0)).fileno()
-                _restore(original, copy, merge.size, merge.blocks, merge.log)
+                _restore(original, copy, merge.size, merge.saved, merge.log)
                 UnfinishedFile(path).remove([WHOLE], but=merge.variables)
                 os.unlink(merge.draft)
     undo_log.discard(path)
@@ -235,7 +233,7 @@ class WorkingCopy:
             for old, place in _moves(self._extents[name], now.get(name, ()))
             for offset, count in _blocks([old])
         ]
-        return moves if any(x.offset != x.place for x in moves) else []
+        return sorted(moves, reverse=True) if any(x.offset != x.place for x in moves) else []
 
     def _move_tail(self, original: int, copy: int, end: int, log: UndoLog) -> None:
         """The copy shrinks from its end as the original grows, so the disk needs little more room."""
@@ -252,48 +250,62 @@ class WorkingCopy:
         Each changed block is then exchanged with the copy's, from which it can be restored.
         """
         size = os.fstat(copy).st_size
-        self._is_intact = False
-        try:
-            self._move_tail(original, copy, size, log)
-            for offset, count in _blocks(_complement(self._holes, min(size, self._size))):
-                old, new = os.pread(original, count, offset), os.pread(copy, count, offset)
-                if old != new:
-                    _write(copy, old, offset)
-                    log.add(offset, offset + count)
-                    _write(original, new, offset)
-            if size < self._size:
-                _copy(original, copy, [(size, self._size)])
-                log.add(size, self._size)
-                os.ftruncate(original, size)
-        except BaseException:
-            _restore(original, copy, self._size, log.blocks, log)
-            self._is_intact = True
-            raise
+        self._move_tail(original, copy, size, log)
+        for offset, count in _blocks(_complement(self._holes, min(size, self._size))):
+            old, new = os.pread(original, count, offset), os.pread(copy, count, offset)
+            if old != new:
+                _write(copy, old, offset)
+                log.add(Move(offset, count, offset))
+                _write(original, new, offset)
+        if size < self._size:
+            _save(original, copy, [(size, self._size)], 0, log)
+            os.ftruncate(original, size)
 
-    def _require_untouched(self, copy: int, omitted: Iterable[Range]) -> None:
-        if not all(_is_zero(copy, *one) for one in omitted):
-            raise OSError(f"cannot write {self._path}: another variable would change too")
+    def _shift(self, original: int, copy: int, moves: list[Move], log: UndoLog) -> None:
+        """Move the omitted elements within the original, from the last to the first.
 
-    def _replace(self, moves: list[Move]) -> None:
-        """Complete a copy whose variables have moved, and put it in the place of the original."""
-        with self._opened(allows_readers=True) as (original, copy):
-            self._require_untouched(copy, _joined((x.place, x.place + x.size) for x in moves))
-            for move in moves:
-                _write(copy, os.pread(original, move.size, move.offset), move.place)
-        self.check_original()
-        _core.publish_file(os.fsencode(self._temporary), os.fsencode(self._path), False)
+        The copy saves them at their new places, and the original's other bytes behind its end.
+        """
+        size = os.fstat(copy).st_size
+        _save(original, copy, _complement(self._holes, self._size), size, log)
+        _copy_logged(copy, original, [(self._size, size)], log)  # a full disk fails here
+        for move in moves:
+            _write(copy, block := os.pread(original, move.size, move.offset), move.place)
+            log.add(move)
+            _write(original, block, move.place)
+        others = _complement(((x.place, x.place + x.size) for x in moves), size)
+        _copy_logged(copy, original, others, log)
+        os.ftruncate(original, size)
+
+    @contextlib.contextmanager
+    def _undone_on_failure(self, original: int, copy: int) -> Iterator[UndoLog]:
+        with (
+            undo_log.logging_merge(self._path, self._temporary, self._size) as log,
+            UnfinishedFile(self._path).patching(lambda: self._is_intact),
+        ):
+            self._is_intact = False
+            try:
+                yield log
+            except BaseException:
+                _restore(original, copy, self._size, log.saved, log)
+                self._is_intact = True
+                raise
 
     def merge(self) -> None:
         """Give the original the contents of the copy, or leave it as it was if that fails."""
-        if moves := self._moved_blocks():
-            self._replace(moves)
-            return
+        moves = self._moved_blocks()
         with self._opened(allows_readers=True) as (original, copy):  # tasks may have opened it
-            self._require_untouched(copy, self._holes)
-            with (
-                undo_log.logging_merge(self._path, self._temporary, self._size) as log,
-                UnfinishedFile(self._path).patching(lambda: self._is_intact),
-            ):
-                self._exchange(original, copy, log)
+            omitted = _joined((x.place, x.place + x.size) for x in moves) or self._holes
+            if not all(_is_zero(copy, *one) for one in omitted):
+                raise OSError(f"cannot write {self._path}: another variable would change too")
+            if any(move.place < move.offset for move in moves):  # the library has reordered them
+                for move in moves:
+                    _write(copy, os.pread(original, move.size, move.offset), move.place)
+                self._holes, moves = [], []
+            with self._undone_on_failure(original, copy) as log:
+                if moves:
+                    self._shift(original, copy, moves, log)
+                else:
+                    self._exchange(original, copy, log)
             with contextlib.suppress(OSError):  # the system's own clock may not have ticked
                 os.utime(original, ns=(time.time_ns(),) * 2)
