@@ -10,6 +10,8 @@ import pytest
 
 from differential.compare import KINDS, assert_same, record
 
+SHARES = 8  # of the interrupted programs, so that all cores have work
+
 
 @pytest.fixture(scope="module", params=KINDS)
 def seeds(request):
@@ -33,6 +35,8 @@ def test_programs_give_the_results_of_dask(seeds, expected, options, tmp_path):
     [["--kills", "1", "--races", "1"], ["--client", "--failures", "3"]],
     ids=["embedded", "client"],
 )
-def test_an_interrupted_write_leaves_the_old_data_or_the_new(options):
-    command = [sys.executable, "-m", "tessera", "-m", "differential.faults", "0:999", *options]
+@pytest.mark.parametrize("share", range(SHARES))
+def test_an_interrupted_write_leaves_the_old_data_or_the_new(options, share):
+    numbers = f"{share}:999:{SHARES}"
+    command = [sys.executable, "-m", "tessera", "-m", "differential.faults", numbers, *options]
     subprocess.run(command, cwd=pathlib.Path(__file__).parents[1], check=True, timeout=3000)
