@@ -55,8 +55,12 @@ def failing_early():
 
 @pytest.mark.parametrize(
     "arguments",
-    [["0:999:19", "--failures", "2"], ["3:5", "--failures", "0", "--kills", "1", "--client"]],
-    ids=["embedded", "client"],
+    [
+        ["0:999:19", "--failures", "2"],
+        ["3:5", "--failures", "0", "--kills", "1", "--client"],
+        ["54:55"],
+    ],
+    ids=["embedded", "client", "commit of several arrays"],
 )
 @pytest.mark.thorough(both_modes=True)
 def test_some_programs_of_the_gate_keep_the_rule(arguments):

@@ -81,6 +81,7 @@ class ObjectWrite(Write):
         self.given_lock = None if isinstance(lock, bool) else lock
         self.destinations: list[Destination] = []
         self._unrecorded: list[Destination] = []  # as they were before a route divided them
+        self._whole: list[Destination] = []  # all of those
         self._records: list[Unfinished] = []
 
     @property
@@ -92,13 +93,16 @@ class ObjectWrite(Write):
 
     def _record(self, destinations: Sequence[Destination]) -> None:
         """Give Zarr arrays a record before they change. The engine records its own writes."""
-        from tessera.array._ops.io.zarr_region import is_writable_array
-
         chosen = set(destinations)
         due = [one for one in self._unrecorded if one in chosen]
         self._unrecorded = [one for one in self._unrecorded if one not in chosen]
-        for one in due:
-            if one.storing is None and one.x.size > 0 and is_writable_array(one.target):
+        self._begin_records([one for one in due if one.storing is None])
+
+    def _begin_records(self, destinations: Sequence[Destination]) -> None:
+        from tessera.array._ops.io.zarr_region import is_writable_array
+
+        for one in destinations:
+            if one.x.size > 0 and is_writable_array(one.target):
                 key = one.region.key([slice(0, size) for size in one.x.shape])
                 if (record := Unfinished.of_array(one.target, key)) is not None:
                     self._records.append(record)
@@ -145,6 +149,7 @@ class ObjectWrite(Write):
         make = partial(Destination, lock=self.lock, given_lock=self.given_lock)
         placed = targets if self.transaction is None else self.transaction.placed(targets)
         made.destinations = list(map(make, self.arrays, placed, self.regions))
+        made._whole = list(made.destinations)
         made._unrecorded, made._records = list(made.destinations), []
         return made
 
@@ -162,11 +167,17 @@ class ObjectWrite(Write):
     def commit(self) -> None:
         if self._router is not None:
             self._router.confirm()
-        for destination in self.destinations:
-            if destination.storing is not None:
-                _core.store_commit(sessions.current(), destination.storing)
-        for record in self._records:
-            record.commit()
+        try:
+            for destination in self.destinations:
+                if destination.storing is not None:
+                    _core.store_commit(sessions.current(), destination.storing)
+            for record in self._records:
+                record.commit()
+        except BaseException:
+            # The variables of a dataset belong together, so those that are complete stay in doubt.
+            with contextlib.suppress(OSError):
+                self._begin_records(self._whole if len(self._whole) > 1 else ())
+            raise
 
     def close(self) -> None:
         for destination in self.destinations:
