@@ -27,11 +27,10 @@
 #   cloud         private buckets on MinIO, Azurite and fake-gcs-server; needs npm and Go
 #   aarch64       the build and the wheel for AArch64 under QEMU; --long includes it
 #
-# --long    runs more seeds and programs, more tests under ThreadSanitizer, and a minute of fuzzing for
-#           each target.
+# --long    runs more seeds and programs, an error in every step of a write, more paths of the static
+#           analyzer, more tests under ThreadSanitizer, and a minute of fuzzing for each target.
 # --resume  skips the gates that have passed on exactly the same sources.
 # --since   limits `lint` and `integrations` to what has changed since a commit.
-#           The static analyzer then follows fewer paths.
 #
 # The output of a gate is in build/check/GATE.log, and its end is shown if the gate fails.
 
@@ -44,6 +43,7 @@ jobs=$(nproc)
 seeds=0
 programs=10000
 fuzz_seconds=0
+nodes=50000
 resumes=
 since=
 tsan_labels='race|sim|examples'
@@ -69,7 +69,7 @@ gate_sources()
 gate_lint()
 {
     cmake --preset clang
-    python3 scripts/lint.py --jobs "$jobs" ${since:+--nodes 50000 --since "$since"} build/clang
+    python3 scripts/lint.py --jobs "$jobs" ${nodes:+--nodes "$nodes"} ${since:+--since "$since"} build/clang
 }
 
 gate_tests()
@@ -223,6 +223,8 @@ while [ $# -gt 0 ]; do
         seeds=10000
         programs=50000
         fuzz_seconds=60
+        nodes=
+        export TESSERA_FAILURES=1000
         tsan_labels='race|sim|examples|api|cluster|unit'
         all_gates="$all_gates aarch64"
         ;;

@@ -1,5 +1,9 @@
 # SPDX-License-Identifier: Apache-2.0
-"""The gate `files` of scripts/check.sh. TESSERA_SEEDS=FIRST:STOP selects the programs of each kind."""
+"""The gate `files` of scripts/check.sh.
+
+TESSERA_SEEDS=FIRST:STOP selects the programs of each kind. Each write is checked as a kill would leave
+it in every step. TESSERA_FAILURES is the number of its steps that also get an error and a full disk.
+"""
 
 import os
 import pathlib
@@ -10,6 +14,7 @@ import pytest
 
 from differential.compare import KINDS, assert_same, record
 
+FAILURES = os.environ.get("TESSERA_FAILURES", "6")
 SHARES = 8  # of the interrupted programs, so that all cores have work
 
 
@@ -32,7 +37,7 @@ def test_programs_give_the_results_of_dask(seeds, expected, options, tmp_path):
 
 @pytest.mark.parametrize(
     "options",
-    [["--kills", "1", "--races", "1"], ["--client", "--failures", "3"]],
+    [["--kills", "1", "--races", "1", "--failures", FAILURES], ["--client", "--failures", "3"]],
     ids=["embedded", "client"],
 )
 @pytest.mark.parametrize("share", range(SHARES))
