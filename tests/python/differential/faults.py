@@ -122,6 +122,7 @@ class Trial:
             if tuple(state) not in contents:
                 contents.add(tuple(state))
                 self._check(one, f"copy at step {step}")
+            one.remove()  # every request to fsspec's memory looks at all its objects
 
     def run_with_failure(self, step: int | None) -> None:
         """Without a step, the task of the last chunk fails."""
