@@ -18,7 +18,6 @@ static TESS_PRINTF(4, 0) void fill(struct tsi_error *error, tess_status status, 
     if (error == NULL) {
         return;
     }
-    // NOLINTNEXTLINE(clang-analyzer-security.VAList): it does not know the va_start() of C23
     if (vsnprintf(text, sizeof text, format, arguments) < 0) {
         text[0] = '\0';
     }
@@ -66,7 +65,6 @@ tsi_error_prefix(struct tsi_error *error, const char *format, ...)
     char text[TSI_ERROR_TEXT_MAX];
     va_list arguments;
     va_start(arguments, format);
-    // NOLINTNEXTLINE(clang-analyzer-security.VAList): it does not know the va_start() of C23
     if (vsnprintf(text, sizeof text, format, arguments) < 0) {
         text[0] = '\0';
     }

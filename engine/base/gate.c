@@ -73,6 +73,7 @@ wait_in_queue(struct tsi_gate *gate)
             (void)tsi_thread_wait_until(&ticket.changed, &gate->lock, now + CHECK_NS);
         }
     }
+    // NOLINTNEXTLINE(clang-analyzer-core.StackAddressEscape): admit() has unlinked the ticket
     pthread_cond_destroy(&ticket.changed);
 }
 

@@ -265,7 +265,6 @@ tsi_log(enum tsi_log_level level, const char *event, const char *format, ...)
     char text[TEXT_BYTES];
     va_list arguments;
     va_start(arguments, format);
-    // NOLINTNEXTLINE(clang-analyzer-security.VAList): it does not know the va_start() of C23
     if (vsnprintf(text, sizeof text, format, arguments) < 0) {
         text[0] = '\0';
     }

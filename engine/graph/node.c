@@ -114,7 +114,6 @@ format_message(char text[TSI_ERROR_TEXT_MAX], const char *name, const char *form
     const size_t place_bytes = strlen(place) + 1;
     const size_t room = TSI_ERROR_TEXT_MAX - place_bytes + 1;
     const int head = snprintf(text, room, "%.64s: ", name);
-    // NOLINTNEXTLINE(clang-analyzer-security.VAList): it does not know the va_start() of C23
     vsnprintf(text + head, room - (size_t)head, format, arguments);
     tsi_secrets_hide(text);
     memcpy(text + strlen(text), place, place_bytes);

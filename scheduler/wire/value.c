@@ -328,5 +328,5 @@ tsi_value_read(const unsigned char *bytes, size_t count, struct tsi_error *error
         tsi_free(value);
         return NULL;
     }
-    return value;
+    return value; // NOLINT(clang-analyzer-core.StackAddressEscape): each shape has been copied
 }

@@ -38,7 +38,7 @@ in_chunk(const struct tsi_axis *axis, int64_t at, int64_t step)
     const int64_t chunk = tsi_axis_find(axis, at);
     const int64_t ahead =
         step > 0 ? tsi_axis_start(axis, chunk + 1) - 1 - at : at - tsi_axis_start(axis, chunk);
-    return ahead / magnitude(step) + 1;
+    return ahead / magnitude(step) + 1; // NOLINT(clang-analyzer-core.DivideZero): no step is 0
 }
 
 static bool
