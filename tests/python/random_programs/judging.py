@@ -77,6 +77,8 @@ def _on_dask_if_possible(lines, ours):
     Tessera skips, it gets that input without the empty chunks.
     """
     theirs = on_dask(lines)
+    if theirs.error.startswith("NumbaNotImplementedError: >"):  # numbagg lacks that byte order
+        return on_dask([line.replace("dtype='>", "dtype='<") for line in lines])
     if EMPTY_CHUNK_IN_DASK.search(theirs.error) and not ours.error:
         return on_dask([line.replace("'empty'", "'uneven'") for line in lines])
     fails_if_empty = EMPTY_IN_DASK.match(theirs.error) and not ours.error
@@ -279,7 +281,8 @@ def judge(lines, eager=None):
     is_ours_alone = bool(MISSING_IN_DASK.match(theirs.error))
     if ours.error.startswith(REFUSALS) and (is_ours_alone or engine == "direct"):
         return Verdict("refused outside Dask's interface")
-    if theirs.error and differences(eager, execute(lines, "scrambled"), lines):
+    is_refused = theirs.error or ours.error.startswith("MaskError")
+    if is_refused and differences(eager, execute(lines, "scrambled"), lines):
         return Verdict("NumPy ignores the mask")
     if not is_ours_alone:
         wrong &= differences(ours, theirs, lines)
