@@ -40,6 +40,7 @@ KEEPING_NAN = (
 )
 MASKED_PADDING = [(r"xp\.pad\(", "references.pad_of_masked(")]
 AROUND_FLOX = [(r"^setup\((?!.*flox)", "setup(flox=False, "), (r"^setup\(", "setup(mended=True, ")]
+AROUND_NUMBAGG = [(r"^setup\((.*)\)$", r"setup(**dict(\1) | dict(flox=False, numbagg=False))")]
 
 EXCUSES = {
     "negative-axis-key": Excuse(NEGATIVE_KEY, ANY_KIND, [(NEGATIVE_KEY, r"dict([(a.ndim\1,")]),
@@ -103,6 +104,8 @@ REFERENCES = {
     "variances of large integers": _replacing(
         "iu", rf"^a = .*{GROUPS}.*(std|var)['(]", r"a = a.astype('f8'); \g<0>"
     ),
+    # numbagg's median of an infinity is NaN, and flox lets it skip NaN in `any` and `all`.
+    "groups without numbagg": Excuse(rf"{GROUPS}.*\.(median|any|all)\(", "f", AROUND_NUMBAGG),
     # The manual promises float64 for these, where SciPy has float32 and may overflow.
     "special functions of integers": _replacing(
         "biu", r"^a = xp\.special\.\w+\(a\)$", r"a = a.astype('f8'); \g<0>"

@@ -85,10 +85,12 @@ class Run(contextlib.ExitStack):
         translate=True,
         engine=None,  # which has chosen this process
         mended=False,
+        numbagg=True,  # if it is installed
     ):
         if mended:
             self.enter_context(mended_flox())
         options = {"use_flox": flox, "use_bottleneck": bottleneck, "keep_attrs": keep_attrs}
+        options["use_numbagg"] = numbagg
         self.enter_context(xr.set_options(**options))
         if ENGINE == "workers":  # as on Dask, workers have options of their own
             from dask.distributed import get_client
