@@ -28,7 +28,9 @@ from tessera._runtime.programs import path_of
 
 A = np.random.default_rng(0).random((12, 10))
 A[3:6] = 0  # chunks of the fill value, which are not stored
-pytestmark = [pytest.mark.usefixtures("untranslated"), pytest.mark.filterwarnings("error")]
+# The garbage collector may find the open connections of s3fs that an earlier test has left.
+STRICT = "error", "ignore:Unclosed c:ResourceWarning"
+pytestmark = [pytest.mark.usefixtures("untranslated"), pytest.mark.filterwarnings(*STRICT)]
 
 
 class Interruption(Exception):

@@ -11,7 +11,17 @@ import tessera
 import tessera.array as da
 import xarray
 import zarr
-from test_resume import ALL, A, as_in_a_new_process, budget, contents, done_in, in_a_room, run  # noqa: F401
+from test_resume import (  # noqa: F401
+    ALL,
+    STRICT,
+    A,
+    as_in_a_new_process,
+    budget,
+    contents,
+    done_in,
+    in_a_room,
+    run,
+)
 
 # ruff: noqa: F811
 
@@ -22,7 +32,7 @@ DATA = xarray.Dataset(
 )
 pytestmark = [
     pytest.mark.usefixtures("untranslated"),
-    pytest.mark.filterwarnings("error", "ignore:Consolidated metadata", "ignore:.*skipping"),
+    pytest.mark.filterwarnings(*STRICT, "ignore:Consolidated metadata", "ignore:.*skipping"),
 ]
 
 
