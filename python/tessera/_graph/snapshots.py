@@ -6,7 +6,8 @@ must still see the old contents. But a function may also write to its argument, 
 buffer, and then it needs the object itself. So a function receives the original if that still
 equals the snapshot, or if a deferred call has written to it before. Otherwise it receives a copy.
 
-A large array is not copied. Only a sample of it is kept, and the call fails if that has changed.
+A large array is not copied. Only a sample of it is kept, and the call fails if that has changed. It also
+fails if the array had another checksum at a later call, as a buffer has that a loop fills again.
 """
 
 import contextlib
@@ -18,10 +19,12 @@ from typing import Any
 
 import numpy as np
 
+from tessera import _core
 from tessera._util.nested import MAPPINGS, SEQUENCES, parts_of, rebuilt
 
 ARRAY_BYTES_MAX = 2**20  # larger NumPy arrays are passed by reference
 SAMPLE_SIZE = 1024
+EQUAL_CHECKSUMS_MAX = 3  # after these, an array is taken for a constant that many calls share
 
 
 class _Sample:
@@ -71,12 +74,24 @@ class _Original:
         self.newest = self.lent_as = None  # snapshots: the last one, and the one it equalled
         self.borrowers = 0
         self.is_output = False
+        self.checksum: int | None = None  # of a large array, at the last call
+        self.equal_checksums = 0
         self.lock = threading.Lock()
 
-    def lend(self, snapshot: Any) -> bool:
+    def note_call(self) -> None:
+        """Take the checksum of a large array, unless it has proved to be constant."""
+        array, flags = self.value, self.value.flags
+        is_plain = (flags.c_contiguous or flags.f_contiguous) and not array.dtype.hasobject
+        if is_plain and not self.is_output and self.equal_checksums < EQUAL_CHECKSUMS_MAX:
+            old, self.checksum = self.checksum, _core.checksum(array.ravel("K").view(np.uint8))
+            self.equal_checksums = self.equal_checksums + 1 if old == self.checksum else 0
+
+    def lend(self, snapshot: Any, checksum: int | None) -> bool:
         with self.lock:
             self._note_writes()
-            if not self.is_output and not _is_same(self.value, snapshot):
+            if not self.is_output and not (
+                checksum == self.checksum and _is_same(self.value, snapshot)
+            ):
                 return False
             self.borrowers, self.lent_as = self.borrowers + 1, snapshot
             return True
@@ -97,16 +112,19 @@ _originals: weakref.WeakValueDictionary[int, _Original] = weakref.WeakValueDicti
 class Captured:
     """An argument as it was when the call was made. It is a leaf for traversals."""
 
-    __slots__ = ("_original", "_sample", "snapshot")
+    __slots__ = ("_checksum", "_original", "_sample", "snapshot")
 
     def __init__(self, value: Any, by_reference: bool = False) -> None:
         self.snapshot, self._original = value, None
         self._sample: _Sample | None = None
+        self._checksum: int | None = None
         if by_reference:
             return
         if type(value) is np.ndarray and value.nbytes > ARRAY_BYTES_MAX:
             self._sample = _Sample(value)
             self._original = _originals.setdefault(id(value), _Original(value))
+            self._original.note_call()
+            self._checksum = self._original.checksum
             return
         known = _originals.get(id(value))
         with contextlib.suppress(RecursionError):  # a list that holds itself is not copied
@@ -143,7 +161,7 @@ class Captured:
         original = self._original
         if original is None:
             yield self.snapshot
-        elif original.lend(self._sample or self.snapshot):
+        elif original.lend(self._sample or self.snapshot, self._checksum):
             try:
                 yield original.value
             finally:

@@ -174,3 +174,14 @@ def test_calls_may_fill_the_parts_of_a_large_buffer():
     buffer = np.zeros((4, 2**16))
     delayed(list)([delayed(fill)(buffer, row) for row in range(4)]).compute()
     assert buffer.mean(axis=1).tolist() == [1, 2, 3, 4]
+
+
+@pytest.mark.parametrize("order", "CF")
+def test_a_large_buffer_with_one_other_element_is_refused(order):
+    buffer, calls = np.zeros((2**9, 2**9), order=order), []
+    for step in range(3):
+        buffer[1, 1] = step
+        calls.append(delayed(np.max)(buffer))
+    with pytest.raises(RuntimeError, match="too large to be copied"):
+        calls[1].compute()
+    assert calls[2].compute() == 2
