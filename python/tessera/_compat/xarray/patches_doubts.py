@@ -1,9 +1,10 @@
 # SPDX-License-Identifier: Apache-2.0
-"""Lets xarray's engines refuse the elements that an unfinished write covers.
+"""Lets xarray's engines refuse the elements that an unfinished write covers, or a missing source.
 
 Only readers call `load` of a store, so xarray's writers can still look at their targets.
 """
 
+import importlib.util
 from typing import Any
 
 import xarray
@@ -17,6 +18,7 @@ from tessera._util.file_version import version_of
 from tessera._util.locations import is_zarr_array
 from tessera.array._base import doubts
 from tessera.array._base.records import objects_in
+from tessera.array._base.virtual_sources import require_sources
 
 
 def _zarr_array(variable: Any) -> Any:
@@ -70,10 +72,24 @@ def _get_from_file(usual: Function, /, wrapper: Any, key: Any) -> Any:
     """What was in doubt in the file as it was opened is refused already, or is being salvaged."""
     store = wrapper.datastore
     opened = opened_by(store._manager) if getattr(store._manager, "_mode", None) == "r" else None
-    if opened is not None and version_of(opened.path) != opened.state:
-        group = getattr(store, "_group", None) or ""
-        doubts.require_still_finished(opened.path, f"{group}/{wrapper.variable_name}")
+    if opened is None:
+        return usual(wrapper, key)
+    name = f"{getattr(store, '_group', None) or ''}/{wrapper.variable_name}"
+    if version_of(opened.path) != opened.state:
+        doubts.require_still_finished(opened.path, name)
+    elif opened.is_plain_hdf5 and not doubts.salvages():
+        _require_sources(opened.path, name, key)
     return usual(wrapper, key)
+
+
+def _require_sources(path: str, name: str, key: Any) -> None:
+    """The libraries of NetCDF read the fill value where a source of a virtual dataset is missing."""
+    if importlib.util.find_spec("h5py") is None:
+        return
+    with importlib.import_module("h5py").File(path, "r") as file:
+        if getattr(dataset := file.get(name), "is_virtual", False):
+            box = [slice(x, x + 1 or None) if isinstance(x, int) else x for x in key.tuple]
+            require_sources(dataset, box)
 
 
 def _require_finished(array: Any, key: Any) -> None:

@@ -73,21 +73,13 @@ def _appendable(opened: Any, variable: engines.FileVariable, data: Any, chunks: 
     return with_chunks(headers.array(variable.name, [0], parts), chunks)
 
 
-def _is_plain_hdf5(variable: engines.FileVariable) -> bool:
-    """NetCDF makes no virtual datasets, whose missing sources its libraries read as fill values."""
-    names = () if variable.library == "scipy" else variable.inspect(lambda one: one.dimensions)
-    return any(name.startswith("phony_dim_") for name in names)
-
-
 def _read_local(data: Any, variable: engines.FileVariable, opened: Any, chunks: Any) -> Reading:
     size = math.prod(data.shape) * data.dtype.itemsize
-    may_be_virtual = size <= WRITABLE_BYTES_MAX and _is_plain_hdf5(variable)
-    require(size >= LOCAL_BYTES_MIN or may_be_virtual, "it is smaller than 16 KiB")
+    require(size >= LOCAL_BYTES_MIN, "it is smaller than 16 KiB")
     with engine_may_refuse():
         x = _appendable(opened, variable, data, chunks)
         if x is None:
-            is_worthwhile = size > WRITABLE_BYTES_MAX or may_be_virtual
-            require(is_worthwhile, "it is small, and is not among the file's headers")
+            require(size > WRITABLE_BYTES_MAX, "it is small, and is not among the file's headers")
             entry = Entry(NativeDataset(opened.path, None), variable.path_in_file)
             _require_same_fill(variable, entry)
             x = array_like(entry, data, chunks)

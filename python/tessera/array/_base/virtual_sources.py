@@ -93,5 +93,5 @@ def require_sources(dataset: Any, key: Sequence[Any]) -> None:
     except OSError as error:
         raise OSError(
             f"{dataset.file.filename}, {dataset.name}: cannot read the sources of the virtual "
-            f"dataset: {error}. To get fill values instead, open it with the setting `array.salvage`"
+            f"dataset: {error}. To get fill values instead, use the setting `array.salvage`"
         ) from error

@@ -16,12 +16,13 @@ from tessera._compat.xarray.internals import probes
 from tessera._util.file_version import version_of
 
 START_BYTES = 2**16  # in which formats keep most of their metadata
+HDF5_MARK, NETCDF_MARK = b"\x89HDF\r\n\x1a\n", b"_NCProperties"
 
 
-def _checksum_of_start(path: str) -> int | None:
+def _start_of(path: str) -> bytes | None:
     try:
         with open(path, "rb", buffering=0) as file:
-            return zlib.crc32(file.read(START_BYTES))
+            return file.read(START_BYTES)
     except OSError, ValueError:
         return None
 
@@ -31,7 +32,10 @@ class Opened:
 
     def __init__(self, path: str, is_read: bool = True) -> None:
         self.path, self.state = os.path.abspath(path), version_of(path)
-        self._start = _checksum_of_start(path) if is_read and os.path.isfile(path) else None
+        start = _start_of(path) if is_read and os.path.isfile(path) else None
+        self._start = None if start is None else zlib.crc32(start)
+        # Only HDF5 files that no library of NetCDF has made can have virtual datasets.
+        self.is_plain_hdf5 = bool(start and HDF5_MARK in start and NETCDF_MARK not in start)
         self.managers: weakref.WeakSet[Any] = weakref.WeakSet()
         self.headers: dict[str, Any] = {}  # of its groups, as far as the library has read them
 
@@ -41,7 +45,7 @@ class Opened:
         if self._start is None or now is None or self.state is None:
             return False
         is_alike = now.is_same_file(self.state) and now.size == self.state.size
-        return is_alike and _checksum_of_start(self.path) == self._start
+        return is_alike and zlib.crc32(_start_of(self.path) or b"") == self._start
 
 
 # By `_key_of` the managers. Those that have the same handle, such as copies, share the entry.

@@ -1,6 +1,7 @@
 # SPDX-License-Identifier: Apache-2.0
 """What an unfinished write covers cannot be read until it is written again, or salvaged."""
 
+import itertools
 import json
 import pathlib
 import pickle
@@ -215,6 +216,9 @@ def test_a_virtual_dataset_of_h5py_refuses_the_part_whose_source_is_missing(dama
         layout[start : start + 4] = h5py.VirtualSource(f"{start}%%.h5", "part", (4, 6))
     with h5py.File("all.h5", "w") as file:
         file.create_virtual_dataset("v", layout, fillvalue=-1)
+        for axis, name in enumerate("yx" if damage == "dataset" else ""):
+            file.create_dataset(name, data=np.arange(A.shape[axis])).make_scale(name)
+            file["v"].dims[axis].attach_scale(file[name])
     h5py.File("4%.h5", "w").close() if damage == "dataset" else pathlib.Path("4%.h5").unlink()
 
     with h5py.File("all.h5") as file:
@@ -225,10 +229,12 @@ def test_a_virtual_dataset_of_h5py_refuses_the_part_whose_source_is_missing(dama
         with tessera.config.set({"array.salvage": True}):
             salvaged = da.from_array(file["v"], 2)
         assert_array_equal(salvaged[3:5], [A[3], [-1] * 6])
-    for how in {"engine": "netcdf4"}, {"engine": "h5netcdf", "phony_dims": "sort"}:
-        with xr.open_dataset("all.h5", chunks={}, **how) as dataset:
+    engines = {"engine": "netcdf4"}, {"engine": "h5netcdf", "phony_dims": "sort"}
+    for how, chunks in itertools.product(engines, [None, {}]):
+        with xr.open_dataset("all.h5", chunks=chunks, **how) as dataset:
             assert_array_equal(dataset.v[:4], A[:4])
-            with pytest.raises((OSError, ValueError), match=r"its source .*4%\.h5"):
+            assert_array_equal(dataset.v[3], A[3])
+            with pytest.raises((OSError, ValueError), match=r"source.*4%\.h5"):
                 dataset.v.load()
 
 
