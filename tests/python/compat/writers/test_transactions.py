@@ -218,7 +218,7 @@ def test_a_task_that_follows_a_deferred_write_finds_it_finished():
 
 
 @ENGINES
-def test_a_deferred_netcdf_file_warns_until_it_is_filled(engine):
+def test_a_deferred_netcdf_file_is_refused_until_it_is_filled(engine):
     later = series(da.from_array(VALUES, 4)).to_netcdf("a.nc", engine=engine, compute=False)
     with unfinished():
         xr.load_dataset("a.nc", engine=engine)

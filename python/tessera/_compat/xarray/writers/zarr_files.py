@@ -18,10 +18,14 @@ from tessera._compat.xarray.writers.dataset_write import current
 WRITABLE = stat.S_IWUSR | stat.S_IWGRP | stat.S_IWOTH
 
 
-@contextlib.contextmanager
-def _with_permissions(writing: Any, path: Any, old: os.stat_result) -> Iterator[Any]:
+def _require_writable(path: Any, old: os.stat_result) -> None:
     if not old.st_mode & WRITABLE and not os.access(path, os.W_OK):
         raise PermissionError(errno.EACCES, "to_zarr: the target is write-protected", str(path))
+
+
+@contextlib.contextmanager
+def _with_permissions(writing: Any, path: Any, old: os.stat_result) -> Iterator[Any]:
+    _require_writable(path, old)
     with writing as file:
         with contextlib.suppress(OSError):  # the user may not be in the group
             os.fchown(file.fileno(), -1, old.st_gid)
@@ -39,3 +43,12 @@ def _replace(usual: Function, /, path: Any, *args: Any, **keywords: Any) -> Any:
         return _with_permissions(writing, path, os.stat(path))
     except OSError:  # it is new
         return writing
+
+
+@wraps("zarr.storage._local:_delete")
+def _delete(usual: Function, /, path: Any) -> Any:
+    """A chunk that has only fill values is deleted instead of written."""
+    if current.get() is not None:
+        with contextlib.suppress(FileNotFoundError):
+            _require_writable(path, os.stat(path))
+    return usual(path)

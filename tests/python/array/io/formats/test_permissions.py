@@ -124,6 +124,8 @@ for write in *t.WRITERS.values(), lambda x: x.to_zarr("a.zarr", region=slice(4))
 for how in {"append_dim": "t"}, {"region": {"t": slice(2)}}:
     with pytest.raises(PermissionError, match="write-protected"):
         t.dataset([2.0, 2.0]).to_zarr("dataset.zarr", **how)
+with pytest.raises(PermissionError, match="write-protected"):  # which deletes a chunk
+    t.dataset([float("nan")] * 2).to_zarr("dataset.zarr", region={"t": slice(2)})
 """
 
 
