@@ -144,6 +144,7 @@ def around(a: Any, decimals: int = 0, out: Any = None) -> Array:
     array([ 0.2,  1.2, 15. ])
     """
     x = asarray(a)
+    x = x.astype(np.float16) if x.dtype == bool else x
     made = make.around(x, decimals)
     if decimals != 0 and x.dtype.kind == "c":
         made = make.complex(around(x.real, decimals), around(x.imag, decimals))
