@@ -13,6 +13,7 @@ from typing import Any
 
 from tessera import _core
 from tessera._graph import expressions
+from tessera._graph.bindings import require_own_values
 from tessera._graph.collections import arrays_of, as_deferred, is_expression
 from tessera._graph.delayed import _itself, needs_the_queue
 from tessera._graph.expressions import CHUNK, TARGET, Layout, handles_of
@@ -27,7 +28,7 @@ from tessera._graph.reuse.taps import Tap
 from tessera._graph.reuse.unread import Unread, shared_readers, unread_inputs
 from tessera._graph.scheduling import Scheduling
 from tessera._graph.snapshots import Captured
-from tessera._graph.task_graph import Awaited, Calls, Deferred, ResultReference
+from tessera._graph.task_graph import Awaited, Calls, Deferred, ResultReference, bound_of
 from tessera._graph.tasks import ChunkTask, Task, _as_array, postponed
 from tessera._graph.writes import Write, perform
 from tessera._runtime import sessions
@@ -255,6 +256,7 @@ class Discovery:
         elif origin._call[0] is perform:
             node.function, node.args = _itself, [self._write(origin._call[1])]
         else:
+            require_own_values(bound_of(origin))
             call, node.args = self.with_references(origin._call)
             node.function = Template(call)
         node.inputs = [x for x in node.args if isinstance(x, Node)] or ()

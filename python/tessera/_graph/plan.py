@@ -12,6 +12,7 @@ from typing import Any
 from tessera import _core
 from tessera._graph import unknown_sizes
 from tessera._graph.annotations import with_retries
+from tessera._graph.bindings import require_own_values, superseded
 from tessera._graph.collections import is_expression, tasks_of
 from tessera._graph.expressions import (
     choosing_readers,
@@ -202,6 +203,8 @@ def _run_here(
         if disabled := how.disabled if may_cut else (*how.disabled, "cuts"):
             start = functools.partial(without_passes, disabled, how.session, start)
         handles = handles_of(arrays, how) if live_handles else []
+        for handle in handles if superseded else ():
+            require_own_values(handle.bound)
         if handles and _needs_handles(how):
             run = functools.partial(_run_with_functions, start, handles, how, results)
         else:
@@ -324,7 +327,7 @@ def _direct_session(x: Any) -> _core.Session | None:
     # if they could wait for a persist, have to be checked or read many files.
     if session is None or involves_versions(x, session) or _core.watched(x):
         return None
-    are_special = with_delayed_calls or uncorrectable or choosing_readers
+    are_special = with_delayed_calls or uncorrectable or choosing_readers or superseded
     if are_special or contextvars.copy_context() or background.is_running():
         return None if handles_of((x,), Scheduling(session)) else session
     return session

@@ -11,6 +11,7 @@ from collections.abc import Callable, Hashable, Iterable, Iterator, Sequence
 from typing import Any
 
 from tessera import _core
+from tessera._graph.bindings import Bound, bound_among
 from tessera._graph.retries import count_for, retried
 from tessera._graph.snapshots import Captured
 from tessera._runtime.tickets import Promise
@@ -48,10 +49,11 @@ Call = tuple[Any, tuple[Any, ...], dict[str, Any]]  # a function, its arguments 
 class Deferred:
     """A call that is put off. Calls with equal identities run once in a compute."""
 
-    __slots__ = ("__weakref__", "_call", "_identity")
+    __slots__ = ("__weakref__", "_bound", "_call", "_identity")
 
     def __init__(self, function: Any, /, *args: Any, **keywords: Any) -> None:
         self._call: Call = snapshot_of_call((function, args, keywords))
+        self._bound = bound_among((function, *args))
         self._identity: Hashable = unique_key()
 
     @property
@@ -68,6 +70,11 @@ class Deferred:
         """An instance of this very class only puts an array together, so its parts identify it."""
         is_assembly = type(self) is Deferred and type(self._identity) is str
         return self._call if is_assembly else f"tessera-{self._identity}"
+
+
+def bound_of(call: Deferred) -> tuple[Bound, ...]:
+    """Return the functions of a call that read variables. Pickles of earlier releases have none."""
+    return getattr(call, "_bound", ())
 
 
 class Awaited:
@@ -153,6 +160,7 @@ class Calls(list[Call]):
     large: frozenset[int] = frozenset()  # the numbers of the large arrays that are passed whole
     removed: frozenset[int] = frozenset()  # those of them that some compute has left out
     input_count = 0  # of all arrays
+    bound: tuple[Bound, ...] = ()  # the functions of a kernel's calls that read variables
 
     def __init__(self) -> None:
         self.keys: list[Hashable] = []
@@ -167,7 +175,12 @@ class Calls(list[Call]):
         return [call for call, key in pairs if not str(key).startswith(GRAPH_PREFIX)], self.keys
 
     def __getstate__(self) -> dict[str, Any]:
-        return vars(self) | {"shared": None, "constants": {}, "origins": dict(self.origins)}
+        return vars(self) | {
+            "shared": None,
+            "constants": {},
+            "origins": dict(self.origins),
+            "bound": (),
+        }
 
     def needed(self, is_known: Sequence[bool]) -> list[int]:
         """Return the numbers of the last call and of all that it reads, up to known results."""
@@ -220,6 +233,7 @@ class TaskGraph:
         self.calls = Calls()
         self._blocks: dict[int, ArrayReference] = {}
         self._steps: dict[Hashable, ResultReference] = {}
+        self.bound: list[Bound] = []
 
     def add(self, value: Any) -> Any:
         """Return `value` with references in place of its arrays and deferred calls."""
@@ -247,6 +261,7 @@ class TaskGraph:
             if needed:
                 stack += [top, *reversed(needed)]
             elif top._identity not in self._steps:
+                self.bound += bound_of(top) if future is None else ()
                 self._steps[top._identity] = ResultReference(len(self.calls))
                 self.calls.add(self.add(call), top._identity)
                 self.calls.origins[len(self.calls) - 1] = top

@@ -21,6 +21,7 @@ from xarray.core.parallel import check_result_variables, infer_template
 import tessera.array as da
 from tessera._compat.xarray.backend import runs_python
 from tessera._compat.xarray.quantities import with_units_inside
+from tessera._graph.bindings import bound_among
 from tessera._graph.collections import has_grid, is_of_dask, lazy_variables, with_arrays_changed
 from tessera._graph.delayed import Delayed
 from tessera._graph.snapshots import Captured
@@ -282,6 +283,7 @@ def _on_chunks(func: Any, inputs: Any, kwargs: Any, chunks: Chunks, expected: _E
         return None
     labels = [_Labels(x, dims) if isinstance(x, LABELLED) else x for x in inputs]
     kernel = partial(_run, (func, labels, kwargs), expected, {d: chunks[d] for d in dims}, orders)
+    vars(kernel).update(bound=bound_among([func]))
     results = [
         (dtype, tuple(expected.chunks[d] if d in own else (1,) * len(chunks[d]) for d in order))
         for (own, dtype), order in zip(expected.lazy.values(), orders, strict=True)

@@ -17,6 +17,7 @@ from typing import Any
 import numpy as np
 
 from tessera import _core
+from tessera._graph.bindings import Bound
 from tessera._graph.collections import has_grid
 from tessera._graph.expressions import Handle, Source, live_handles, with_delayed_calls
 from tessera._graph.labels import label_of, label_of_call, label_of_source
@@ -95,6 +96,11 @@ class FunctionHandle(Handle):
         if self.calls:
             return label_of_call(*self.calls[-1][:2])
         return label_of(self.kernel) or label_of_source(innermost(self.kernel))
+
+    @property
+    def bound(self) -> Sequence[Bound]:
+        """The user's functions in the kernel, with the values of their variables at the call."""
+        return self.calls.bound or getattr(innermost(self.kernel), "bound", ())
 
     @property
     def is_read_again(self) -> bool:

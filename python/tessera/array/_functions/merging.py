@@ -97,6 +97,6 @@ def merged(kernel: Any, inputs: Sequence[tuple[Any, Any]], kind: Any, *details: 
     if not is_plain or len(kernel.args[0]) > 1:
         return kernel
     ((function, args, keywords),) = kernel.args[0]
-    call = _key((function, args, *keywords.items()), _of_argument)
+    call = _key((function, args, *keywords.items()), _of_argument), kernel.args[0].bound
     arrays = tuple((_of_operand(x), labels) for x, labels in inputs)
     return _kernels.setdefault((current(), kernel.func, call, arrays, kind, details), kernel)

@@ -16,6 +16,7 @@ from typing import TYPE_CHECKING, Any, cast
 import numpy as np
 
 from tessera._graph.annotations import annotated_retries, check_function_on_chunks, with_retries
+from tessera._graph.bindings import bound_among
 from tessera._graph.collections import ARRAYS, has_grid, maker_of
 from tessera._graph.retries import Retries
 from tessera._graph.reuse.unread import is_large
@@ -267,6 +268,7 @@ def with_references(call: Call, inputs: Sequence[Labelled]) -> tuple[Calls, list
     graph.calls.large = frozenset(
         i for i, (x, _) in enumerate(more, len(inputs)) if _is_removable(x)
     )
+    graph.calls.bound = (*graph.bound, *bound_among((call[0], *call[1])))
     graph.calls.input_count = len(graph.arrays)
     return graph.calls, [*inputs, *more]
 
