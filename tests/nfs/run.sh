@@ -14,7 +14,7 @@ if [ "$1" = --on-host ]; then
     shift
     failed=
     for scenario in "$@"; do
-        echo "== $scenario"
+        echo "== $scenario, at $(date +%T)"
         case $scenario in
         *.py) python "$scenario" ;;
         *) sh "$scenario" ;;
