@@ -194,13 +194,19 @@ def note_opening(arrays: Sequence[Any]) -> None:
         vars(array)["_tessera_opening"] = opening
 
 
+def _h5py_dataset(source: Any) -> Any:
+    """Return the open dataset that an object of h5py is, or is a view of, or else None."""
+    dataset = getattr(source, "_dset", source)
+    return dataset if hasattr(type(dataset), "is_virtual") and dataset.id.valid else None
+
+
 def opened(source: Any) -> Any:
     """Return what tasks slice in place of a user's `source`. Raise if all of it is in doubt."""
     library = type(source).__module__.partition(".")[0]
-    if library == "h5py" and hasattr(source, "shape") and source.id.valid and source.name:
-        require_finished_file(source.file.filename, source.name)
+    if library == "h5py" and (dataset := _h5py_dataset(source)) is not None and dataset.name:
+        require_finished_file(dataset.file.filename, dataset.name)
         if salvages():
-            source = type(source)(source.id)
+            source = type(source)(source.id) if source is dataset else copy.copy(source)
             vars(source)["_tessera_opening"] = Opening(salvages=True)
     if library != "zarr" or not is_zarr_array(source) or not hasattr(source, "__dict__"):
         return source
@@ -306,8 +312,8 @@ def require_finished_slice(source: Any, key: Sequence[Any]) -> None:
     library = type(source).__module__.partition(".")[0]
     if library == "zarr" and is_zarr_array(source):
         require_finished(source, key)
-    elif library == "h5py" and hasattr(type(source), "is_virtual") and not opening_of(source):
-        if source.id.valid and source.name:
-            require_still_finished(source.file.filename, source.name)
-        if source.id.valid and source.is_virtual:
-            require_sources(source, key)
+    elif library == "h5py" and (dataset := _h5py_dataset(source)) and not opening_of(source):
+        if dataset.name:
+            require_still_finished(dataset.file.filename, dataset.name)
+        if dataset.is_virtual:
+            require_sources(dataset, key)
