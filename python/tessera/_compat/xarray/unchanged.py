@@ -19,6 +19,7 @@ from tessera._compat.xarray.internals.engines import FileVariable, file_variable
 from tessera._compat.xarray.internals.layers import backend_of
 from tessera._util.file_version import restored, version_of
 from tessera._util.locations import plain_directory
+from tessera.array._base.stored_chunks import layout_of
 from tessera.array._ops.io.entry import Entry
 from tessera.array._ops.io.readers.zarr_arrays import ARRAY_DOCUMENTS
 
@@ -65,18 +66,6 @@ def check_entry(entry: Entry, path: str) -> None:
         raise changed(path)
 
 
-def _runs_within(edges: Any, length: int) -> Any:
-    """Return the runs of a rectilinear axis as far as `length`, which an append does not change."""
-    if isinstance(edges, int):
-        return edges
-    runs = []
-    for size, count in ((one, 1) if isinstance(one, int) else one for one in edges):
-        if length > 0:
-            runs.append((size, min(count, -(-length // size))))
-        length -= size * count
-    return runs
-
-
 def _consolidated_attributes(path: str, zarr_format: int) -> dict[str, Any]:
     """Return the attributes that the groups around an array have in their consolidated metadata."""
     found: dict[str, Any] = {}
@@ -90,13 +79,7 @@ def _consolidated_attributes(path: str, zarr_format: int) -> dict[str, Any]:
 
 
 def _of_zarr(array: Any, opened_shape: tuple[int, ...], more: Mapping[str, Any]) -> Description:
-    fields = array.metadata.to_dict()
-    layout = {name: x for name, x in fields.items() if name not in ("shape", "attributes")}
-    for name, default in ("dimension_separator", "."), ("filters", None):  # writers may omit them
-        layout[name] = layout.get(name) or default
-    if axes := layout.get("chunk_grid", {}).get("configuration", {}).get("chunk_shapes"):
-        layout["chunk_grid"] = [len(axes), *map(_runs_within, axes, opened_shape)]
-    return _described(array.shape, layout, {**more, **array.attrs})
+    return _described(array.shape, layout_of(array, opened_shape), {**more, **array.attrs})
 
 
 class ZarrCheck:

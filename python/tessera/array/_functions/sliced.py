@@ -23,7 +23,7 @@ from tessera.array._base.chunk_types import ChunkType, declares_foreign, is_fore
 from tessera.array._base.chunks import normalize_chunks
 from tessera.array._base.doubts import require_finished_slice
 from tessera.array._base.encoded import can_be_stored
-from tessera.array._base.stored_chunks import refresh_chunks, require_directory
+from tessera.array._base.stored_chunks import refresh_chunks, require_same_array
 from tessera.array._base.stored_grids import units_of
 from tessera.array._functions.apply import Task
 from tessera.array._functions.marshal import MaskedType, apply, type_of
@@ -78,12 +78,14 @@ def _read(source: Any, getitem: Any, lock: Any, spans: Any, task: Task) -> list[
     require_finished_slice(source, key)
     stored = unwrapped(source)
     if is_zarr := is_zarr_array(stored):
-        refresh_chunks(stored, key if stored.shape == source.shape else ())
-    with lock:
-        part = source[key] if getitem is None else getitem(source, key)
-        part = part if is_foreign(part) else np.asanyarray(part)
-    if is_zarr:
-        require_directory(stored)
+        refresh_chunks(stored, own_key := key if stored.shape == source.shape else ())
+    try:
+        with lock:
+            part = source[key] if getitem is None else getitem(source, key)
+            part = part if is_foreign(part) else np.asanyarray(part)
+    finally:  # the chunks of another array may also fail to decode
+        if is_zarr:
+            require_same_array(stored, own_key)
     return [part]
 
 

@@ -286,3 +286,22 @@ def test_a_sum_over_a_reused_buffer_warns_unless_it_is_copied(anywhere, capfd, r
     assert "overwritten" not in capfd.readouterr().err
     sum(shared).compute()
     assert "overwritten" in capfd.readouterr().err
+
+
+@pytest.mark.parametrize(
+    "change", [lambda x: x.rechunk((1, 4)), lambda x: x.astype("i8"), lambda x: x[:, :2]]
+)
+@pytest.mark.parametrize("opened", [da.from_zarr, lambda p: da.from_array(zarr.open_array(p))])
+def test_an_array_is_not_decoded_with_the_metadata_of_the_one_before(opened, change, tmp_path):
+    da.from_array(np.arange(16.0).reshape(4, 4), (4, 1)).to_zarr(path := str(tmp_path / "a"))
+    x = opened(path)
+    change(x).to_zarr(path, overwrite=True)
+    with pytest.raises(ValueError, match=CHANGED):
+        x.compute()
+
+
+def test_the_views_of_a_dataset_of_h5py_are_sources(tmp_path):
+    with h5py.File(tmp_path / "a.h5", "w") as file:
+        file["v"], file["r"], file["s"] = OLD, np.ones(3, "i2,f4"), ["a", "bc"]
+        for view in file["v"].astype("f4"), file["r"].fields("f1"), file["s"].asstr():
+            assert_array_equal(da.from_array(view, 2).compute(), view[:], strict=True)
