@@ -14,6 +14,7 @@ GLOBAL_LOADS = ("LOAD_GLOBAL", "LOAD_NAME", "LOAD_FROM_DICT_OR_GLOBALS")
 VARIABLE_OPCODES = frozenset({*dis.haslocal, *dis.hasfree})
 ASSIGNMENTS = ("STORE_GLOBAL", "STORE_DEREF", "STORE_ATTR")
 ITEM_CHANGES = ("STORE_SUBSCR", "STORE_SLICE", "DELETE_SUBSCR", "COPY")  # the last is that of `+=`
+REPORTERS = ("print", "warn", "debug", "info", "warning", "error")
 
 
 class Step(NamedTuple):
@@ -120,6 +121,31 @@ def usage_of(code: CodeType) -> Usage:
             if statement.opname == "IMPORT_NAME"
         ),
     )
+
+
+def _span_of(instruction: dis.Instruction) -> tuple[tuple[int, int], tuple[int, int]]:
+    first, last, start, end = (x or 0 for x in instruction.positions or (0,) * 4)
+    return (first, start), (last, end)
+
+
+def reported_only(code: CodeType) -> frozenset[str]:
+    """Return the variables that some code uses only to raise an error, to print or to log."""
+    instructions = [x for inner in _codes_in(code) for x in dis.get_instructions(inner)]
+    starts = {
+        _span_of(x)[0]
+        for x in instructions
+        if x.opname in (*GLOBAL_LOADS, "LOAD_ATTR") and x.argval in REPORTERS
+    }
+    reports = [
+        _span_of(x)
+        for x in instructions
+        if x.opname == "RAISE_VARARGS" or (x.opname.startswith("CALL") and _span_of(x)[0] in starts)
+    ]
+    loads = [x for x in instructions if x.opname in (*GLOBAL_LOADS, "LOAD_DEREF")]
+    used = {
+        x.argval for x in loads if not any(start <= _span_of(x)[0] < end for start, end in reports)
+    }
+    return frozenset(x.argval for x in loads) - used
 
 
 def imports_of(code: CodeType, package: str | None) -> Iterator[str]:

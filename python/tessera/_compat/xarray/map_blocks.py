@@ -283,7 +283,7 @@ def _on_chunks(func: Any, inputs: Any, kwargs: Any, chunks: Chunks, expected: _E
         return None
     labels = [_Labels(x, dims) if isinstance(x, LABELLED) else x for x in inputs]
     kernel = partial(_run, (func, labels, kwargs), expected, {d: chunks[d] for d in dims}, orders)
-    vars(kernel).update(bound=bound_among([func]))
+    vars(kernel).update(bound=bound_among([partial(func, *labels, **kwargs)]))
     results = [
         (dtype, tuple(expected.chunks[d] if d in own else (1,) * len(chunks[d]) for d in order))
         for (own, dtype), order in zip(expected.lazy.values(), orders, strict=True)

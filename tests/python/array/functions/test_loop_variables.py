@@ -2,6 +2,8 @@
 """Calls that a loop has deferred give the values of the loop in memory, or raise."""
 
 import functools
+import io
+import logging
 import pathlib
 import pickle
 
@@ -22,6 +24,7 @@ CALLS = {
     "map_overlap": lambda f: da.zeros(2, chunks=1).map_overlap(f, 1, "reflect", meta=META),
     "blockwise": lambda f: da.blockwise(f, "i", da.zeros(2), "i", meta=META),
     "apply_gufunc": lambda f: da.apply_gufunc(f, "()->()", da.zeros(2), meta=META),
+    "vectorize": lambda f: da.apply_gufunc(f, "()->()", da.zeros(2), vectorize=True, meta=META),
     "apply_along_axis": lambda f: da.apply_along_axis(f, 0, da.zeros(2)),
     "delayed": lambda f: tessera.delayed(f)(np.zeros(2)),
     "from_delayed": lambda f: da.from_delayed(tessera.delayed(f)(np.zeros(2)), (2,), float),
@@ -114,3 +117,46 @@ def test_a_function_may_use_the_layout_of_a_variable_or_count_its_calls():
         x = x.map_blocks(step, meta=META)
 
     assert (x.compute()[0], calls) == (6, 3)
+
+
+def added(block, weights):
+    return block + weights
+
+
+@pytest.mark.parametrize(
+    "call",
+    [
+        lambda x, w: x.data.map_blocks(lambda block: block + w),
+        lambda x, w: x.data.map_blocks(lambda block, w=w: block + w),
+        lambda x, w: x.data.map_blocks(functools.partial(np.add, w)),
+        lambda x, w: x.map_blocks(added, [w]).data,
+        lambda x, w: x.map_blocks(added, kwargs={"weights": w}).data,
+        lambda x, w: xr.apply_ufunc(added, x, kwargs={"weights": w}, dask="parallelized").data,
+    ],
+)
+def test_an_array_that_a_function_holds_may_not_be_filled_again(call):
+    x, weights, parts, copied = xr.DataArray(da.zeros(2)), np.zeros(1), [], []
+    for i in range(3):
+        weights[0] = i
+        copied.append(call(x, weights.copy()))
+        parts.append(call(x, weights))
+
+    assert_array_equal(da.stack(copied)[:, 0], range(3))
+    with refusal(".*"):
+        parts[1].compute()
+    assert_array_equal(parts[2], [2, 2])
+
+
+def test_a_variable_may_change_if_it_is_only_reported():
+    def step(block):
+        print(f"step {t}", file=io.StringIO())
+        logging.getLogger("steps").debug("at %d", t)
+        if not np.isfinite(block).all():
+            raise ValueError(f"diverged at {t}")
+        return block + 1
+
+    x = da.zeros(1)
+    for t in range(3):  # noqa: B007
+        x = x.map_blocks(step, meta=META)
+
+    assert x.compute() == 3
