@@ -223,7 +223,7 @@ own_memory(const struct test_cluster *cluster)
 int
 main(int argc, char **argv)
 {
-    static const char *const flags[] = {"--memory-limit", "100MB", NULL};
+    const char *const flags[] = {"--memory-limit", test_is_sanitized() ? "200MB" : "100MB", NULL};
     static const char *const verbose[] = {"--log-level", "debug", NULL};
     struct test_cluster cluster = {.scheduler = 0};
     if (argc == 3) {
