@@ -199,6 +199,7 @@ Test(reactor, an_interrupted_wait_is_no_end)
     cr_assert_eq(sigaction(SIGALRM, &action, NULL), 0);
     cr_assert_eq(setitimer(ITIMER_REAL, &often, NULL), 0);
     run(10, wake_soon);
+    cr_assert_eq(setitimer(ITIMER_REAL, &(struct itimerval){}, nullptr), 0);
     cr_assert_eq(times(CLOCK), 10);
 }
 
