@@ -13,7 +13,6 @@ from typing import Any
 
 from tessera import _core
 from tessera._graph import expressions
-from tessera._graph.bindings import require_own_values
 from tessera._graph.collections import arrays_of, as_deferred, is_expression
 from tessera._graph.delayed import _itself, needs_the_queue
 from tessera._graph.expressions import CHUNK, TARGET, Layout, handles_of
@@ -33,6 +32,7 @@ from tessera._graph.tasks import ChunkTask, Task, _as_array, postponed
 from tessera._graph.writes import Write, perform
 from tessera._runtime import sessions
 from tessera._serialize import pickling
+from tessera._serialize.bindings import require_own_values
 from tessera._util.nested import mapped
 
 TASKS_MAX = 128  # of the engine, for one chunk that is computed by itself

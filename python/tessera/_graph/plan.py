@@ -12,7 +12,6 @@ from typing import Any
 from tessera import _core
 from tessera._graph import unknown_sizes
 from tessera._graph.annotations import with_retries
-from tessera._graph.bindings import require_own_values, superseded
 from tessera._graph.collections import is_expression, tasks_of
 from tessera._graph.expressions import (
     choosing_readers,
@@ -48,6 +47,7 @@ from tessera._graph.writes import Write, committed
 from tessera._runtime import accesses, background, memory, read_logs, sessions, settings
 from tessera._runtime import progress as _progress
 from tessera._serialize import pickling
+from tessera._serialize.bindings import require_own_values, superseded
 from tessera._util import error_secrets
 
 EXPLAIN_TEXT, EXPLAIN_DOT = 0, 1  # of tess_explain_format

@@ -11,10 +11,10 @@ from collections.abc import Callable, Hashable, Iterable, Iterator, Sequence
 from typing import Any
 
 from tessera import _core
-from tessera._graph.bindings import Bound, bound_among
 from tessera._graph.retries import count_for, retried
 from tessera._graph.snapshots import Captured
 from tessera._runtime.tickets import Promise
+from tessera._serialize.bindings import Bound, bound_among
 from tessera._serialize.identity import serial_of, unique_key
 from tessera._util import scoped
 from tessera._util.nested import SCALARS, leaves, mapped, parts_of, rebuilt

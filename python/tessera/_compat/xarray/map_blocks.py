@@ -21,13 +21,13 @@ from xarray.core.parallel import check_result_variables, infer_template
 import tessera.array as da
 from tessera._compat.xarray.backend import runs_python
 from tessera._compat.xarray.quantities import with_units_inside
-from tessera._graph.bindings import bound_among
 from tessera._graph.collections import has_grid, is_of_dask, lazy_variables, with_arrays_changed
 from tessera._graph.delayed import Delayed
 from tessera._graph.snapshots import Captured
 from tessera._graph.task_graph import LAZY
 from tessera._runtime.chunk_sizes import chunk_slice
 from tessera._runtime.limits import check_chunk_objects
+from tessera._serialize.bindings import bound_among
 from tessera._util.nested import leaves
 from tessera.array._base.calls import make
 from tessera.array._base.chunk_types import foreign_meta, is_foreign

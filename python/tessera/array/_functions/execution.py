@@ -17,7 +17,6 @@ from typing import Any
 import numpy as np
 
 from tessera import _core
-from tessera._graph.bindings import Bound
 from tessera._graph.collections import has_grid
 from tessera._graph.expressions import Handle, Source, live_handles, with_delayed_calls
 from tessera._graph.labels import label_of, label_of_call, label_of_source
@@ -26,6 +25,7 @@ from tessera._graph.scheduling import Gate
 from tessera._graph.snapshots import Captured
 from tessera._graph.task_graph import Call, Calls
 from tessera._runtime import errors, helper_threads, memory, sessions, undoing
+from tessera._serialize.bindings import Bound
 from tessera._serialize.identity import serial_of
 from tessera._util.nested import leaves
 from tessera.array._base.chunk_types import evaluated, is_foreign_type, is_masked

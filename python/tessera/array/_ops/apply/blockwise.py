@@ -16,7 +16,6 @@ from typing import TYPE_CHECKING, Any, cast
 import numpy as np
 
 from tessera._graph.annotations import annotated_retries, check_function_on_chunks, with_retries
-from tessera._graph.bindings import bound_among
 from tessera._graph.collections import ARRAYS, has_grid, maker_of
 from tessera._graph.retries import Retries
 from tessera._graph.reuse.unread import is_large
@@ -28,6 +27,7 @@ from tessera._graph.task_graph import (
     run_all,
     snapshot_of_call,
 )
+from tessera._serialize.bindings import bound_among
 from tessera._serialize.registry import registered
 from tessera._serialize.tokens import given_name, with_name
 from tessera._util import policy
