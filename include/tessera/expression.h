@@ -54,10 +54,6 @@ TESS_API void tess_visit_watched(tess_array *x, void (*visit)(void *context, voi
 // that cannot be watched has changed. It also depends on the chunks of `x`, and on the release.
 TESS_API tess_array *tess_checksum(tess_array *x);
 
-// Returns how many rows tess_compress() with these arguments selects in each chunk, as a list of
-// TESS_I64. Unlike the size of a selection, the list is found again by each compute.
-TESS_API tess_array *tess_selection_counts(tess_array *x, tess_array *mask, int axis);
-
 // Calls `visit` once for each step that computing `x` would take, starting with the last. `words`
 // contains the id of the step, the number of its operands, their ids, and then a description. A
 // session never reuses an id. Steps with equal descriptions and equal operands produce equal

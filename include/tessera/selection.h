@@ -36,6 +36,10 @@ TESS_BEGIN
 // TESS_EINDEX if the mask has a different shape.
 TESS_API tess_array *tess_compress(tess_array *x, tess_array *mask, int axis);
 
+// Returns how many rows tess_compress() with these arguments selects in each chunk, as a list of
+// TESS_I64. Unlike the size of a selection, the list is found again by each compute.
+TESS_API tess_array *tess_selection_counts(tess_array *x, tess_array *mask, int axis);
+
 // Returns `x` with the elements that tess_compress() would select replaced by `values`, which are
 // converted and broadcast. The mask is not counted if the values are the same for all positions or
 // are a selection by the same mask. Fails as tess_compress() does, and with TESS_ESHAPE if the
@@ -84,6 +88,8 @@ TESS_API bool tess_dry_run_end(void);
 TESS_END
 
 #define tess_compress(...) TESS_SITED_ARRAY((tess_compress)(TESS_ARGS_3(_, _, AXIS, __VA_ARGS__)))
+#define tess_selection_counts(...)                                                                 \
+    TESS_SITED_ARRAY((tess_selection_counts)(TESS_ARGS_3(_, _, AXIS, __VA_ARGS__)))
 #define tess_assign_mask(...)                                                                      \
     TESS_SITED_ARRAY((tess_assign_mask)(TESS_ARGS_4(_, _, OPERAND, AXIS, __VA_ARGS__)))
 #define tess_nonzero(...) TESS_SITED_STATUS((tess_nonzero)(__VA_ARGS__))

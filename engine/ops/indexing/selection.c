@@ -289,8 +289,7 @@ line_up(struct tsi_builder *builder, tess_array *x, tess_array *mask, int axis, 
                : builder->failed;
 }
 
-tess_array *
-tess_selection_counts(tess_array *x, tess_array *mask, int axis)
+tess_array *(tess_selection_counts)(tess_array *x, tess_array *mask, int axis)
 {
     struct tsi_builder builder;
     if (!tsi_builder_begin(&builder, (tess_array *[]){x, mask}, 2, "selection_counts") ||
