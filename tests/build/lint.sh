@@ -73,7 +73,7 @@ echo '  - key: bugprone-nothing' >>"$place/.clang-tidy"
 echo '    value: 1' >>"$place/.clang-tidy"
 expect "other settings" 0 "2 files, 2 looked at, 0 with complaints"
 expect "changed settings" 0 "2 files, 0 looked at, 0 with complaints" --since=HEAD
-echo 'Checks: -readability-braces-around-statements' >"$place/engine/.clang-tidy"
+printf 'InheritParentConfig: true\nChecks: -readability-braces-around-statements\n' >"$place/engine/.clang-tidy"
 expect "settings of a folder" 0 "2 files, 2 looked at, 0 with complaints"
 rm "$place/engine/.clang-tidy"
 echo 'int other(void) { return nothing_known; }' >"$place/engine/b.c"
