@@ -13,21 +13,22 @@ The earlier calls can then run only while their variables have the earlier value
 
 import contextlib
 import functools
+import os
 import weakref
 from collections.abc import Hashable, Iterable, Iterator
-from pathlib import PurePath
 from types import CodeType, FunctionType
-from typing import Any
+from typing import Any, NamedTuple
 
 import numpy as np
 
 from tessera._serialize.bytecode import reported_only, usage_of
 from tessera._serialize.contents import defaults_of
+from tessera._serialize.pickling import recording
 from tessera._util.libraries import is_library_function
 from tessera._util.nested import MAPPINGS, SCALARS, SEQUENCES, parts_of
 
 LAYOUT = ("dtype", "ndim", "shape", "size")  # which the successive arrays of a loop usually share
-COMPARED = (*SCALARS, np.generic, np.ufunc, PurePath, range, slice)
+COMPARED = (*SCALARS, np.generic, np.ufunc, range, slice, os.PathLike)
 DATA = (*COMPARED, np.ndarray, *SEQUENCES, *MAPPINGS)
 COPIED_BYTES_MAX = 2**16  # of an array in which a change in place is noticed
 
@@ -107,7 +108,12 @@ class Bindings:
         return own.keys() == values.keys() and all(map(_is_kept, own.values(), values.values()))
 
 
-Bound = tuple[Any, Bindings]  # with the callable that has the variables
+class Bound(NamedTuple):
+    """A callable in a deferred call."""
+
+    part: Any
+    bindings: Bindings
+
 
 _newest = weakref.WeakValueDictionary[Hashable, Bindings]()
 superseded = weakref.WeakSet[Bindings]()
@@ -127,14 +133,17 @@ def bound_among(parts: Iterable[Any]) -> tuple[Bound, ...]:
             if bindings is not None:
                 superseded.add(bindings)
             bindings = _newest[key] = Bindings(values)
-        found.append((part, bindings))
+        found.append(Bound(part, bindings))
     return tuple(found)
 
 
 def require_own_values(bound: Iterable[Bound]) -> None:
-    """Raise if a function would run with the variables of a later call."""
+    """Raise if a function would run with the variables of a later call.
+
+    A compute in the background has the variables from its start, where they were checked.
+    """
     for part, bindings in bound:
-        if bindings not in superseded:
+        if bindings not in superseded or recording.get() is not None:
             continue
         codes: list[Any] = []
         values: dict[str, Any] = {}

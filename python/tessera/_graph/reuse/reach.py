@@ -23,6 +23,7 @@ from tessera._graph.tasks import Task
 from tessera._graph.writes import perform
 from tessera._runtime import background, sessions
 from tessera._runtime.tickets import Promise
+from tessera._serialize.bindings import Bound, require_own_values
 from tessera._serialize.contents import OpaqueError, cells_of, contents_of, defaults_of
 from tessera._util.libraries import is_library_function, package_of
 from tessera._util.nested import SCALARS, leaves
@@ -57,7 +58,7 @@ def _parts_of_graph(value: Any) -> Sequence[Any] | None:
         return [value._origin, value._backing, value._alternative]
     if kind is FunctionType and str(value.__globals__.get("__name__")).startswith("tessera."):
         return [*(cell.cell_contents for cell in cells_of(value).values()), defaults_of(value)]
-    if issubclass(kind, Promise) or str(kind.__module__).startswith(CLIENT_MODULES):
+    if issubclass(kind, (Promise, Bound)) or str(kind.__module__).startswith(CLIENT_MODULES):
         return []
     if package_of(kind) not in GRAPH_PACKAGES:
         return None
@@ -111,6 +112,7 @@ class StartingState:
         self._recording = Recording()
         lazy = [[variable._data for variable in lazy_variables(x)] or x for x in values]
         found = _reachable(lazy, self._recording.add)
+        require_own_values(x for x in found if type(x) is Bound)
         self._client: Any = None
         if not sessions.is_local(session):
             self._client = client = sessions.dispatchers.get(session)

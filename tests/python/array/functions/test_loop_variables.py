@@ -13,6 +13,7 @@ import tessera
 import tessera.array as da
 import xarray as xr
 from numpy.testing import assert_array_equal
+from tessera.distributed import Client
 
 GAIN = 1
 META = np.empty(0)
@@ -56,6 +57,19 @@ def test_a_loop_may_compute_or_persist_each_call(call):
         kept.append(last.persist())
 
     assert [x[0] for x in tessera.compute(*kept)] == [0, 1, 2]
+
+
+@pytest.mark.parametrize("name", ["map_blocks", "delayed"])
+def test_a_compute_in_the_background_has_the_variables_of_its_start(name):
+    parts, futures = [], []
+    with Client(n_workers=1, dashboard_address=None) as client:
+        for i in range(3):
+            parts.append(CALLS[name](lambda block: block - i))  # noqa: B023
+            futures.append(client.compute(CALLS[name](lambda block: block + i)))  # noqa: B023
+
+        assert [future.result()[0] for future in futures] == [0, 1, 2]
+        with refusal("i"):
+            client.compute(parts[0]).result()
 
 
 def scaled(block):
