@@ -25,6 +25,7 @@ OPERATIONS = {
 
 PATCHES = {
     "the programs are not asynchronous": "_compat.xarray.patches_doubts._get_later",
+    "only checks write protection": "_compat.xarray.writers.zarr_files._delete",
     "starts clusters, and computes nothing": "_compat.dask.launchers.*",
     "concerns Dask's own collections, which run.sh --collections compares": """
         _compat.dask.bags* _compat.dask.frames* _compat.dask.protocol.*
