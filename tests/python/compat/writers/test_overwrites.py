@@ -8,6 +8,7 @@ import shutil
 import stat
 import subprocess
 import sys
+import threading
 
 import netCDF4
 import numpy as np
@@ -17,6 +18,7 @@ import tessera
 import tessera.array as da
 import xarray as xr
 import zarr
+from daemons import PATIENCE, until
 from test_minio import REGION, bucket, minio  # noqa: F401
 from test_store_program import in_a_room  # noqa: F401
 from test_transactions import OLD, VALUES, files, series
@@ -367,3 +369,19 @@ def test_a_deferred_file_does_not_replace_one_that_was_edited_meanwhile():
     with pytest.raises(OSError, match="was changed after the deferred call"):
         write.compute()
     assert xr.load_dataset("a.nc").note == "edited"
+
+
+def test_a_deferred_overwrite_may_be_collected_while_zarr_python_waits_for_this_thread():
+    OLD.to_zarr(store := STORES["fsspec"]())
+    later = lazily().to_zarr(store, mode="w", compute=False)
+    is_collected, waits = threading.Event(), []
+    loop = zarr.core.sync._get_loop()
+    loop.call_soon_threadsafe(lambda: waits.append(is_collected.wait(PATIENCE)))
+
+    del later
+    gc.collect()
+    is_collected.set()
+
+    system = zarr.storage.FsspecStore.from_url(store).fs.sync_fs
+    until(lambda: not any(".tessera" in name for name in system.find(store)))
+    assert waits == [True]

@@ -29,6 +29,7 @@ from tessera.array._ops.io.replacing.sites import Site, site_in_any_store
 from tessera.array._ops.io.unfinished import Unfinished
 
 RESUMABLE = "resumable"  # the name of the stage in which a later run finds the chunks of this one
+DROP_SECONDS_MAX = 2  # after which the removal of old contents goes on in the background
 
 
 def _occupied_site(given: Mapping[str, Any]) -> Site | None:
@@ -48,12 +49,17 @@ def _occupied_site(given: Mapping[str, Any]) -> Site | None:
 
 
 def _drop_old_contents(replacement: Replacement, process: int) -> None:
-    if os.getpid() != process:
-        return
-    if threading.current_thread() is threading.main_thread():
-        replacement.clean_up()
-    else:  # the garbage collector may have interrupted a thread that has to make the requests
-        threading.Thread(target=replacement.clean_up, daemon=False).start()
+    """The garbage collector may have interrupted any thread, with a lock that the requests need."""
+    if os.getpid() == process:
+        (thread := threading.Thread(target=replacement.clean_up, daemon=False)).start()
+        thread.join(DROP_SECONDS_MAX)
+
+
+def _drop_at_exit(finalizer: weakref.finalize[Any, Any]) -> None:
+    if (pending := finalizer.detach()) is not None:
+        replacement, process = pending[2]
+        if os.getpid() == process:
+            replacement.clean_up()
 
 
 class ZarrOverwrite(ZarrDatasetWrite):
@@ -87,8 +93,9 @@ class ZarrOverwrite(ZarrDatasetWrite):
         self._replacement, self._was_staged = replacement, True
         self._defined = site.content_keys()
         self._move_records()
+        finalizer = weakref.finalize(self, _drop_old_contents, replacement, os.getpid())
         # zarr-python stops its event loop at the exit, in a handler that runs after this one.
-        atexit.register(weakref.finalize(self, _drop_old_contents, replacement, os.getpid()))
+        atexit.register(_drop_at_exit, finalizer)
         return made
 
     def _call_resumably(self, writer: Callable[..., Any], given: dict[str, Any]) -> Any:
