@@ -75,9 +75,13 @@ def _get_from_file(usual: Function, /, wrapper: Any, key: Any) -> Any:
     if opened is None:
         return usual(wrapper, key)
     name = f"{getattr(store, '_group', None) or ''}/{wrapper.variable_name}"
-    if version_of(opened.path) != opened.state:
+    if has_changed := version_of(opened.path) != opened.state:
         doubts.require_still_finished(opened.path, name)
-    elif opened.is_plain_hdf5 and not doubts.salvages():
+    if (
+        opened.is_plain_hdf5
+        and not doubts.salvages()
+        and (not has_changed or opened.is_only_touched())
+    ):
         _require_sources(opened.path, name, key)
     return usual(wrapper, key)
 

@@ -236,6 +236,9 @@ def test_a_virtual_dataset_of_h5py_refuses_the_part_whose_source_is_missing(dama
             assert_array_equal(dataset.v[3], A[3])
             with pytest.raises((OSError, ValueError), match=r"source.*4%\.h5"):
                 dataset.v.load()
+            pathlib.Path("all.h5").touch()
+            with pytest.raises((OSError, ValueError), match=r"source.*4%\.h5"):
+                dataset.v.load()
 
 
 @pytest.mark.parametrize("engine", ["netcdf4", "h5netcdf", "tessera"])
